@@ -151,7 +151,7 @@ impl Scrubber {
         let (mut due, mut bytes) = (Vec::new(), 0);
         for partition in self.partitions() {
             let log = partition.reader().log_name();
-            // A compaction has found damage that it could not locate, or not all of it.
+            // A compaction or a repair has found damage that it could not locate, or not all of it.
             let is_suspect = partition.cleaning().take_suspicion();
             for segment in partition.reader().sealed_segments() {
                 bytes += u64::from(segment.bytes);
@@ -254,6 +254,9 @@ impl Scrubber {
             Err(error) => {
                 let reason = error.to_string();
                 let is_news = failures.note(key, &reason, self.clock.monotonic());
+                if is_news && matches!(error, RepairError::MoreDamage { .. }) {
+                    partition.cleaning().suspect();
+                }
                 if is_news && !matches!(error, RepairError::GivenUp) && reason != NO_REPLICA {
                     tracing::error!(log, %base_offset, reason, "a damaged segment can't be repaired yet; the broker tries again");
                 }

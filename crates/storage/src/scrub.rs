@@ -10,41 +10,39 @@
 //! - Only sealed segments are checked, and only if they are on disk.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own ([`restore`]).
+//! - No deleted key comes back, even if no replica has its tombstone any more ([`deleted`]).
 //! - The files are replaced as by a compaction ([`crate::compaction::swap`]), so a crash leaves the damaged segment or the repaired one.
 //!
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
+mod deleted;
 mod error;
+mod intact;
 mod markers;
 mod progress;
 mod readable;
+mod repair;
+mod replica;
 mod restore;
 mod run;
 mod survey;
 
 use std::io;
-use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use host::DirectFile;
 use record::Offset;
 
-use crate::closed::ClosedSegment;
-use crate::compaction::output::{self, Output};
-use crate::compaction::source::SegmentSource;
-use crate::compaction::{CompactionError, Pace, swap};
+use crate::compaction::Pace;
 use crate::config::LogConfig;
 use crate::dir::LogDir;
 use crate::epochs::LeaderEpochs;
-use crate::open_files::ReadMode;
 use crate::producers::LastBatches;
 use crate::reader::LogReader;
 use crate::segment::{Damage, Segment};
-use crate::transactions::AbortedTransaction;
 use crate::{files, gaps, recovery};
-use markers::AbortMarkers;
-use restore::Restore;
+use repair::Repair;
 use survey::Survey;
 
 pub use error::RepairError;
@@ -117,7 +115,7 @@ impl Scrub {
     /// lost ones. Returns the path of the damaged file, which is kept in the directory `quarantine`.
     ///
     /// # Errors
-    /// The log is as before after any error. After an error of a write the log directory has failed.
+    /// The segment is as before after any error. After an error of a write the log directory has failed.
     pub fn repair(&self, base_offset: Offset, run: &RepairRun<'_>) -> Result<PathBuf, RepairError> {
         let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
         let (segment, end) = found.ok_or(RepairError::GivenUp)?;
@@ -129,14 +127,11 @@ impl Scrub {
             }
             sealed.truncations
         };
-        let repaired = self.write(&segment, end, run).and_then(|repaired| {
-            let kept = recovery::quarantine_path(&self.dir, &self.config, &segment)?;
-            let set_aside = || recovery::set_aside(&self.dir, &segment, &kept);
-            let replaced = std::slice::from_ref(&segment);
-            swap::replace(&self.dir, shared, replaced, &repaired, truncations, set_aside)?;
-            Ok(kept)
-        });
-        repaired.inspect_err(|_| output::discard(&self.dir, shared, &segment))
+        let survey = self.survey(&segment, end, run.pace)?.ok_or(RepairError::GivenUp)?;
+        let Scrub { reader, dir, config, last_batches, epochs } = self;
+        let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
+        let (segment, lost) = (&segment, &survey.lost[..]);
+        Repair { reader, dir, config, last_batches, epochs, run, segment, end, lost, compacted_to, truncations }.run()
     }
 
     /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on disk.
@@ -188,63 +183,4 @@ impl Scrub {
         });
         true
     }
-
-    /// Returns the aborted transactions whose markers are in a segment of a compacted log that ends at `end`. Without an index there are none:
-    /// the next start then builds it from the batches that are left.
-    fn aborted_in(&self, segment: &Segment, end: Offset, run: &RepairRun<'_>) -> Vec<AbortedTransaction> {
-        if !run.is_compacted {
-            return Vec::new();
-        }
-        let (list, records) = (self.reader.segment_list(), segment.base_offset..end);
-        let found = self.reader.aborted_in(&list, segment.base_offset, &records, ReadMode::MayBlock);
-        let mut aborted = found.unwrap_or_default();
-        aborted.retain(|transaction| records.contains(&transaction.last_offset));
-        aborted
-    }
-
-    /// Writes the files of the repaired segment, with `.cleaned` appended to their names, and makes them durable.
-    fn write(&self, segment: &Arc<Segment>, end: Offset, run: &RepairRun<'_>) -> Result<ClosedSegment, RepairError> {
-        let survey = self.survey(segment, end, run.pace)?.ok_or(RepairError::GivenUp)?;
-        let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
-        let mut output = Output::new(&self.dir, shared, segment, run.memory.buffer_bytes, interval, run.pace);
-        // The disk may have lost a part of the segment that the page cache still has, so all batches are written.
-        output.differ()?;
-        let mut restore = Restore {
-            run,
-            last_batches: &self.last_batches,
-            log_start_offset: self.reader.log_start_offset(),
-            compacted_to: self.dir.compacted_to(&self.reader.log_name())?.unwrap_or_default(),
-            markers: AbortMarkers::new(self.aborted_in(segment, end, run), &self.epochs, run.now),
-            has_gaps: false,
-        };
-        let mut position = 0;
-        for records in &survey.lost {
-            copy(segment, position..records.positions.start, run, &mut output)?;
-            restore.write(&records.offsets, &mut output)?;
-            position = records.positions.end;
-        }
-        copy(segment, position..segment.sealed_size().unwrap_or_default(), run, &mut output)?;
-        if restore.has_gaps {
-            let (disk, log) = (self.dir.disk(), segment.files().dir());
-            if !run.is_compacted && !gaps::are_allowed(disk, log)? {
-                return Err(RepairError::Replica("it lacks some of the records".to_owned()));
-            }
-            self.dir.watch(gaps::allow_below(disk, log, end))?;
-        }
-        Ok(output.finish(None)?.expect("the file of batches was created"))
-    }
-}
-
-/// Copies the batches at `positions` of a segment, which are valid.
-fn copy(
-    segment: &Segment,
-    positions: Range<u32>,
-    run: &RepairRun<'_>,
-    output: &mut Output<'_>,
-) -> Result<(), CompactionError> {
-    let mut source = SegmentSource::part(segment, positions, run.memory.buffer_bytes, run.pace)?;
-    while let Some(batch) = source.next()? {
-        output.keep(&batch)?;
-    }
-    Ok(())
 }

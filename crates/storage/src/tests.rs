@@ -27,6 +27,7 @@ mod retention;
 mod script;
 mod scrub;
 mod scrub_compacted;
+mod scrub_deleted;
 mod startup;
 pub(crate) mod support;
 mod times;

@@ -100,7 +100,13 @@ impl CleaningState {
         is_new
     }
 
-    /// Returns whether the log was set aside for a new reason since the last call, so that all of it must be checked for damage.
+    /// Asks the scrubber to check all of the log for damage.
+    pub fn suspect(&self) {
+        self.is_suspect.store(true, Relaxed);
+    }
+
+    /// Returns whether the log was set aside for a new reason since the last call, or was suspected, so that all of it must be checked for
+    /// damage.
     pub fn take_suspicion(&self) -> bool {
         self.is_suspect.swap(false, Relaxed)
     }

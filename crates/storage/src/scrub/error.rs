@@ -2,9 +2,11 @@
 
 use std::io;
 
+use record::Offset;
+
 use crate::compaction::CompactionError;
 
-/// The reason why a segment could not be repaired. The log is as before.
+/// The reason why a segment could not be repaired. The segment is as before.
 #[derive(Debug, thiserror::Error)]
 pub enum RepairError {
     /// The caller has stopped the repair, or the segment has changed or is not committed yet. A later attempt may succeed.
@@ -19,6 +21,14 @@ pub enum RepairError {
     /// The lost records of a compacted log have so many keys that it is unknown which of them are the last ones.
     #[error("the lost records have more keys than log.cleaner.dedupe.buffer.size has room for")]
     TooManyKeys,
+    /// The repair must read another part of the log, which is damaged, too.
+    #[error("segment {segment} is damaged at position {position}, and must be repaired first")]
+    MoreDamage {
+        /// The base offset of the segment with the other damage.
+        segment: Offset,
+        /// The number of bytes in that segment before the damage.
+        position: u32,
+    },
     /// An I/O error.
     #[error(transparent)]
     Io(io::Error),
@@ -34,7 +44,7 @@ impl From<CompactionError> for RepairError {
             CompactionError::Records { .. } | CompactionError::UnlistedAbort { .. } => {
                 RepairError::Replica(error.to_string())
             }
-            CompactionError::Damaged { .. } => RepairError::Io(io::Error::other(error)),
+            CompactionError::Damaged { segment, position } => RepairError::MoreDamage { segment, position },
         }
     }
 }

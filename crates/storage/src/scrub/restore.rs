@@ -7,18 +7,17 @@
 //! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the keys: whatever is
 //! still there then has no later record, unless its key was seen.
 
-use std::io;
 use std::ops::Range;
 
-use record::{Batch, FinishedBatches, Offset, StoredRecords, batches};
+use record::{Batch, Offset};
 
 use super::error::RepairError;
 use super::markers::AbortMarkers;
-use super::run::{RepairRun, ReplicaRecords};
+use super::replica::{KeyedRecord, ReplicaSource, unreadable};
+use super::run::RepairRun;
 use crate::compaction::filter::{Filter, MappedKeys, Verdict};
 use crate::compaction::key_map::{KeyMap, KeyMapLimits};
 use crate::compaction::output::Output;
-use crate::compaction::source::RECORD_LIMITS;
 use crate::compaction::transactions::SeenTransactions;
 use crate::producers::LastBatches;
 
@@ -42,13 +41,14 @@ impl Restore<'_> {
         let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let (run, last_batches) = (self.run, self.last_batches);
         let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
-        let (mut next, mut written_to, mut scratch) = (wanted.start, wanted.start, Vec::new());
+        let (mut written_to, mut scratch) = (wanted.start, Vec::new());
+        let mut source = ReplicaSource::new(run.replica, wanted.clone());
         self.markers.skip_to(wanted.start);
-        while let Some(records) = self.read(&mut next, wanted.end)? {
+        while let Some(batches) = source.next()? {
             if let Some(filter) = &mut filter {
-                filter.transactions = SeenTransactions::new(records.aborted.clone());
+                filter.transactions = batches.transactions();
             }
-            for batch in whole(&records) {
+            for batch in batches.iter() {
                 let header = batch.header();
                 if header.base_offset < lost.start || header.next_offset() > lost.end {
                     let (from, to) = (header.base_offset, header.next_offset());
@@ -81,66 +81,14 @@ impl Restore<'_> {
         let (memory, end) = (self.run.memory, self.compacted_to);
         let limits = KeyMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
         let count = u64::try_from(lost.end - lost.start).unwrap_or_default();
-        let (mut keys, mut scratch) = (KeyMap::new(limits, count, &self.run.secret), Vec::new());
-        let mut next = lost.start;
-        while let Some(records) = self.read(&mut next, end)? {
-            let mut transactions = SeenTransactions::new(records.aborted.clone());
-            for batch in whole(&records) {
-                let invalid = |error: record::RecordError| RepairError::Replica(error.to_string());
-                if batch.header().attributes.is_control() {
-                    transactions.see_control(&batch).map_err(invalid)?;
-                    continue;
-                }
-                if transactions.see_data(&batch) {
-                    continue;
-                }
-                let is_lost = batch.header().base_offset < lost.end;
-                for record in StoredRecords::open(&batch, &RECORD_LIMITS, &mut scratch).map_err(invalid)?.iter() {
-                    let record = record.map_err(invalid)?;
-                    let Some(key) = record.key.filter(|_| record.offset < end).map(|key| keys.hash(key)) else {
-                        continue;
-                    };
-                    if (is_lost || keys.get(key).is_some()) && !keys.put(key, record.offset) {
-                        return Err(RepairError::TooManyKeys);
-                    }
-                }
-            }
-        }
+        let mut keys = KeyMap::new(limits, count, &self.run.secret);
+        ReplicaSource::new(self.run.replica, lost.start..end).visit_keys(|KeyedRecord { offset, key, .. }| {
+            let key = keys.hash(key);
+            let counts = offset < end && (offset < lost.end || keys.get(key).is_some());
+            if counts && !keys.put(key, offset) { Err(RepairError::TooManyKeys) } else { Ok(()) }
+        })?;
         Ok(MappedKeys { keys, end })
     }
-
-    /// Reads the next batches of the other replica that begin below `end`, and moves `next` behind them. Returns `None` if no batch is
-    /// left.
-    fn read(&self, next: &mut Offset, end: Offset) -> Result<Option<ReplicaRecords>, RepairError> {
-        if *next >= end {
-            return Ok(None);
-        }
-        let mut records = (self.run.replica)(*next).map_err(|error| match error.kind() {
-            io::ErrorKind::Interrupted => RepairError::GivenUp,
-            _ => RepairError::Replica(error.to_string()),
-        })?;
-        let found =
-            FinishedBatches::check(&records.batches).map_err(|error| RepairError::Replica(error.to_string()))?;
-        let Some(last) = found.last() else {
-            // A compaction may have left nothing up to its end.
-            let is_end = records.batches.is_empty() && records.end >= end;
-            let missing = || RepairError::Replica(format!("it sends no records from offset {next} on"));
-            return if is_end { Ok(None) } else { Err(missing()) };
-        };
-        if last.next_offset() <= *next {
-            return Err(RepairError::Replica(format!("it sends other records than those from offset {next} on")));
-        }
-        *next = last.next_offset();
-        let len =
-            found.iter().take_while(|batch| batch.header().base_offset < end).map(|batch| batch.bytes().len()).sum();
-        records.batches.truncate(len);
-        Ok(Some(records))
-    }
-}
-
-/// Returns the batches that [`Restore::read`] has checked.
-fn whole(records: &ReplicaRecords) -> impl Iterator<Item = Batch<'_>> {
-    batches(&records.batches).map(|batch| batch.expect("the batches were checked"))
 }
 
 /// Returns the rules for lost records in the compacted part of the log.
@@ -162,5 +110,5 @@ fn judge(filter: &mut Filter<'_>, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> R
     }
     // The marker may end a transaction whose records are elsewhere in this log.
     let seen = filter.transactions.see_control(batch);
-    seen.map(|_| Verdict::Keep).map_err(|error| RepairError::Replica(error.to_string()))
+    seen.map(|_| Verdict::Keep).map_err(unreadable)
 }

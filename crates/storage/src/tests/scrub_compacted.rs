@@ -43,15 +43,13 @@ struct Replicas {
     logs: [Log; 2],
     sequences: BTreeMap<i64, i32>,
     now: i64,
-    /// The time at which the first replica was compacted last.
-    compacted_at: i64,
 }
 
 impl Replicas {
     fn new() -> Replicas {
         let sims = [SimDisk::new(), SimDisk::new()];
         let logs = [0, 1].map(|index| create(&sims[index], small()));
-        Replicas { sims, logs, sequences: BTreeMap::new(), now: 10_000, compacted_at: 10_000 }
+        Replicas { sims, logs, sequences: BTreeMap::new(), now: 10_000 }
     }
 
     fn run(&mut self, action: Action) {
@@ -79,14 +77,7 @@ impl Replicas {
             }
             Action::Compact(index, ms) => {
                 self.now += ms;
-                // A replica may forget a deletion only after the other one has seen it, see docs/durability.md.
-                if index == 0 || self.now - self.compacted_at >= RULES.delete_retention_ms {
-                    self.compact(0);
-                    self.compacted_at = self.now;
-                }
-                if index == 1 {
-                    self.compact(1);
-                }
+                self.compact(index);
             }
             Action::Damage(at) => self.damage_and_repair(at.into()),
         }
@@ -129,7 +120,7 @@ impl Replicas {
 }
 
 /// Returns the last value of each key that a consumer of committed records gets. Deleted keys are missing.
-fn table(reader: &LogReader) -> BTreeMap<String, String> {
+pub(super) fn table(reader: &LogReader) -> BTreeMap<String, String> {
     let (seen, _) = committed(reader);
     let mut table = BTreeMap::new();
     for batch in read_all(reader).unwrap().iter().filter(|batch| seen.contains(&batch.base)) {
@@ -144,7 +135,7 @@ fn table(reader: &LogReader) -> BTreeMap<String, String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(1_000)))]
 
     #[test]
     fn a_repair_changes_no_key(actions in prop::collection::vec(action(), 1..150)) {

@@ -1,0 +1,184 @@
+//! Writes a damaged segment anew, and the older segments that have values of keys which its lost records deleted.
+
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use record::Offset;
+
+use super::deleted::{LastValues, Replacements, Search};
+use super::error::RepairError;
+use super::intact::IntactRecords;
+use super::markers::AbortMarkers;
+use super::replica::unreadable;
+use super::restore::Restore;
+use super::run::RepairRun;
+use super::survey::LostRecords;
+use crate::closed::ClosedSegment;
+use crate::compaction::output::{self, Output};
+use crate::compaction::source::SegmentSource;
+use crate::compaction::swap;
+use crate::config::LogConfig;
+use crate::dir::LogDir;
+use crate::epochs::LeaderEpochs;
+use crate::open_files::ReadMode;
+use crate::producers::LastBatches;
+use crate::reader::LogReader;
+use crate::segment::Segment;
+use crate::transactions::AbortedTransaction;
+use crate::{gaps, recovery};
+
+/// One attempt to repair a segment.
+pub(super) struct Repair<'a> {
+    pub(super) reader: &'a LogReader,
+    pub(super) dir: &'a LogDir,
+    pub(super) config: &'a LogConfig,
+    pub(super) last_batches: &'a LastBatches,
+    pub(super) epochs: &'a LeaderEpochs,
+    pub(super) run: &'a RepairRun<'a>,
+    /// The damaged segment.
+    pub(super) segment: &'a Arc<Segment>,
+    /// The base offset of the next segment.
+    pub(super) end: Offset,
+    /// The records that the segment has lost, in ascending order.
+    pub(super) lost: &'a [LostRecords],
+    /// The offset up to which the log is compacted.
+    pub(super) compacted_to: Offset,
+    /// The number of truncations of the log before the repair began.
+    pub(super) truncations: u64,
+}
+
+impl Repair<'_> {
+    /// Repairs the segment, and returns the path at which the damaged file is kept.
+    pub(super) fn run(&self) -> Result<PathBuf, RepairError> {
+        let uncompacted = self.uncompacted_losses();
+        let before = Replacements::count(self.run, &uncompacted)?;
+        let deleted = self.deleted_keys(&uncompacted, before)?;
+        // The oldest values go first, so that a crash leaves no key with an older value than it had.
+        self.remove_from_older_segments(&deleted)?;
+        let kept = self.replace(self.segment, |output| {
+            self.restore(&deleted, output)?;
+            // The search for deleted keys has relied on these tombstones.
+            if before.tombstones > 0 && Replacements::count(self.run, &uncompacted)?.tombstones < before.tombstones {
+                return Err(RepairError::Replica("it has removed tombstones during the repair".to_owned()));
+            }
+            Ok(())
+        })?;
+        Ok(kept.expect("a repaired segment differs from the damaged one"))
+    }
+
+    /// Returns the lost offsets of a compacted log whose tombstones may not have removed earlier values yet.
+    fn uncompacted_losses(&self) -> Vec<Range<Offset>> {
+        let start = self.reader.log_start_offset().max(self.compacted_to);
+        let lost = self.lost.iter().map(|lost| lost.offsets.start.max(start)..lost.offsets.end);
+        lost.filter(|offsets| self.run.is_compacted && offsets.start < offsets.end).collect()
+    }
+
+    /// Returns the last values of the keys that the records at the offsets `lost` deleted, if the other replica no longer tells that.
+    fn deleted_keys(&self, lost: &[Range<Offset>], found: Replacements) -> Result<LastValues, RepairError> {
+        if found.missing == 0 {
+            return Ok(LastValues::new(&self.run.secret));
+        }
+        let deleted = Search { run: self.run, intact: IntactRecords::of(self.reader, self.run)?, lost }.run()?;
+        // Each lost record deleted one key at most. More keys may have their later records in the damage of other segments.
+        if deleted.len() as u64 > found.missing && self.reader.damaged_segments() <= 1 {
+            return Err(RepairError::Replica("it lacks older records that no compaction has removed".to_owned()));
+        }
+        Ok(deleted)
+    }
+
+    /// Writes those segments in front of the damaged one anew that have records of deleted keys.
+    fn remove_from_older_segments(&self, deleted: &LastValues) -> Result<(), RepairError> {
+        let Some(end) = deleted.end() else { return Ok(()) };
+        self.dir.watch(gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
+        let (list, end) = (self.reader.segment_list(), end.min(self.segment.base_offset));
+        let segments = list.from(self.reader.log_start_offset());
+        for segment in segments.iter().take_while(|segment| segment.base_offset < end) {
+            let kept = self.replace(segment, |output| {
+                copy(SegmentSource::open(segment, 0, self.run.memory.buffer_bytes, self.run.pace)?, deleted, output)
+            })?;
+            if let Some(kept) = kept {
+                let (log, kept) = (self.reader.log_name(), kept.display());
+                tracing::warn!(log, %kept, "a segment had values of keys that lost records deleted; it was written anew, and is kept");
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the intact batches of the damaged segment, and those of the other replica in place of the lost ones.
+    fn restore(&self, deleted: &LastValues, output: &mut Output<'_>) -> Result<(), RepairError> {
+        let Repair { run, segment, .. } = *self;
+        // The disk may have lost a part of the segment that the page cache still has, so all batches are written.
+        output.differ()?;
+        let mut restore = Restore {
+            run,
+            last_batches: self.last_batches,
+            log_start_offset: self.reader.log_start_offset(),
+            compacted_to: self.compacted_to,
+            markers: AbortMarkers::new(self.aborted(), self.epochs, run.now),
+            has_gaps: false,
+        };
+        let intact = |positions| SegmentSource::part(segment, positions, run.memory.buffer_bytes, run.pace);
+        let mut position = 0;
+        for records in self.lost {
+            copy(intact(position..records.positions.start)?, deleted, output)?;
+            restore.write(&records.offsets, output)?;
+            position = records.positions.end;
+        }
+        copy(intact(position..segment.sealed_size().unwrap_or_default())?, deleted, output)?;
+        if restore.has_gaps {
+            let (disk, log) = (self.dir.disk(), segment.files().dir());
+            if !run.is_compacted && !gaps::are_allowed(disk, log)? {
+                return Err(RepairError::Replica("it lacks some of the records".to_owned()));
+            }
+            self.dir.watch(gaps::allow_below(disk, log, self.end))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an index there are none:
+    /// the next start then builds it from the batches that are left.
+    fn aborted(&self) -> Vec<AbortedTransaction> {
+        if !self.run.is_compacted {
+            return Vec::new();
+        }
+        let (list, records) = (self.reader.segment_list(), self.segment.base_offset..self.end);
+        let mut aborted =
+            self.reader.aborted_in(&list, records.start, &records, ReadMode::MayBlock).unwrap_or_default();
+        aborted.retain(|transaction| records.contains(&transaction.last_offset));
+        aborted
+    }
+
+    /// Replaces a segment by the batches that `write` adds, unless they are the same. Returns the path at which the old file is kept.
+    fn replace(
+        &self,
+        segment: &Arc<Segment>,
+        write: impl FnOnce(&mut Output<'_>) -> Result<(), RepairError>,
+    ) -> Result<Option<PathBuf>, RepairError> {
+        let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
+        let mut output = Output::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
+        let replaced = write(&mut output)
+            .and_then(|()| output.finish(None)?.map(|written| self.swap(segment, &written)).transpose());
+        replaced.inspect_err(|_| output::discard(self.dir, shared, segment))
+    }
+
+    /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.
+    fn swap(&self, segment: &Arc<Segment>, written: &ClosedSegment) -> Result<PathBuf, RepairError> {
+        let kept = recovery::quarantine_path(self.dir, self.config, segment)?;
+        let (replaced, set_aside) = (std::slice::from_ref(segment), || recovery::set_aside(self.dir, segment, &kept));
+        swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
+        Ok(kept)
+    }
+}
+
+/// Copies intact batches without the records of deleted keys.
+fn copy(mut source: SegmentSource<'_>, deleted: &LastValues, output: &mut Output<'_>) -> Result<(), RepairError> {
+    let mut scratch = Vec::new();
+    while let Some(batch) = source.next()? {
+        match deleted.remove_from(&batch, &mut scratch).map_err(unreadable)? {
+            Some(bytes) => output.replace(&bytes)?,
+            None => output.keep(&batch)?,
+        }
+    }
+    Ok(())
+}
