@@ -71,7 +71,9 @@ fn served(log: &Log) -> Result<Vec<Option<Expected>>, String> {
                 }
                 // A damaged header doesn't tell where the next batch begins.
                 let is_right = Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) && header.base_offset <= from;
-                from = if is_right { header.next_offset() } else { from + 1 };
+                // It may claim millions of offsets. The first ones are enough, because the log has no more records than that.
+                let is_exhausted = from.0.saturating_sub(header.base_offset.0) > 100;
+                from = if is_right || is_exhausted { header.next_offset() } else { from + 1 };
                 found.push(Some(Expected { base: header.base_offset.0, next: header.next_offset().0, bytes }));
             }
             Err(ReadError::Corrupt { .. }) => {
