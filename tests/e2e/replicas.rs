@@ -16,6 +16,7 @@ mod machines;
 mod network;
 mod recovery;
 mod tools;
+mod transactions;
 
 use std::path::Path;
 use std::thread::{self, park_timeout};

@@ -101,6 +101,11 @@ impl Transactions {
         (self.transactions.len(), self.transactions.values().filter(is_open).count())
     }
 
+    /// Writes the state of a transactional id again, without a change. Only the present coordinator can commit that record.
+    pub fn restate(&mut self, step: &mut TransactionStep<'_>, id: &str) {
+        step.write(TransactionRecord { id: id.into(), value: self.get(id).cloned() });
+    }
+
     fn apply_record(&mut self, step: &mut TransactionStep<'_>, record: TransactionRecord) {
         self.replay(&record);
         step.write(record);

@@ -77,6 +77,17 @@ impl<T> StepOutcome<T> {
         let shard = || Arc::clone(shard) as Arc<dyn CommittingShard>;
         StepOutcome { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
     }
+
+    /// Returns the value when the records that it depends on are committed.
+    ///
+    /// # Errors
+    /// Those of [`PendingCommit::wait`].
+    pub async fn committed(self) -> Result<T, ErrorCode> {
+        if let Some(commit) = self.commit {
+            commit.wait().await?;
+        }
+        Ok(self.value)
+    }
 }
 
 /// The response to a group request, which is there already or follows after a later change of the group. Dropping this value, as
@@ -100,10 +111,7 @@ impl PendingResponse {
     /// The error code for the client, when there will be no response.
     pub async fn wait(self) -> Result<Response, ErrorCode> {
         let (response, point) = poll_fn(|cx| self.slot.poll(cx)).await?;
-        match StepOutcome::new(&self.shard, response, point) {
-            StepOutcome { value, commit: Some(commit) } => commit.wait().await.map(|()| value),
-            StepOutcome { value, commit: None } => Ok(value),
-        }
+        StepOutcome::new(&self.shard, response, point).committed().await
     }
 }
 

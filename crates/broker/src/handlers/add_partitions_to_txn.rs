@@ -145,7 +145,7 @@ impl Addition {
             });
         }
         if self.verify_only {
-            return self.verify(node).await;
+            return self.verify(node).await.unwrap_or_else(|code| self.results(|_, _| code));
         }
         let producer = self.producer;
         let sender = TransactionSender { transactional_id: id, producer, has_own_epochs: is_of_broker, connection };
@@ -164,24 +164,19 @@ impl Addition {
         topics.filter(|topic| !may(topic)).collect()
     }
 
-    async fn verify(&self, node: &Node) -> Results {
-        let shard = node.transactions.shard_of(&self.transactional_id);
-        let read = shard.and_then(|shard| {
-            shard.read(|state| match state.verify(&self.transactional_id, self.producer) {
-                Ok(transaction) => self.results(|topic, index| match transaction.has_partition(topic, index) {
-                    true => ErrorCode::NONE,
-                    false => ErrorCode::TRANSACTION_ABORTABLE,
-                }),
-                Err(code) => self.results(|_, _| code),
-            })
-        });
-        match read {
-            Ok(read) => match read.commit {
-                Some(commit) => commit.wait().await.map_or_else(|code| self.results(|_, _| code), |()| read.value),
-                None => read.value,
-            },
+    async fn verify(&self, node: &Node) -> Result<Results, ErrorCode> {
+        let id = &self.transactional_id;
+        let read = node.transactions.shard_of(id)?.read(|state| match state.verify(id, self.producer) {
+            Ok(transaction) => self.results(|topic, index| match transaction.has_partition(topic, index) {
+                true => ErrorCode::NONE,
+                false => ErrorCode::TRANSACTION_ABORTABLE,
+            }),
             Err(code) => self.results(|_, _| code),
-        }
+        });
+        let results = read?.committed().await?;
+        let codes: Vec<ErrorCode> = results.iter().flat_map(|(_, of)| of.iter().map(|(_, code)| *code)).collect();
+        node.transactions.confirm(id, codes).await?;
+        Ok(results)
     }
 
     fn results(&self, code: impl Fn(&str, i32) -> ErrorCode) -> Results {

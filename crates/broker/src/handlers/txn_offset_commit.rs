@@ -123,10 +123,7 @@ async fn store(
     enrol(node, view, &shard, request, version).await?;
     let producer = identity(request.producer_id, request.producer_epoch);
     let ran = shard.run_in_transaction(producer, |state, step| state.txn_offset_commit(step, request, connection))?;
-    if let Some(commit) = ran.commit {
-        commit.wait().await?;
-    }
-    Ok(ran.value)
+    ran.committed().await
 }
 
 /// Lets the producer write to the partition of `__consumer_offsets` that stores the group.

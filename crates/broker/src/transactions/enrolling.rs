@@ -45,10 +45,10 @@ pub struct EnrollingPartition {
 pub type Answers = Vec<Result<(), ErrorCode>>;
 
 impl TransactionCoordinators {
-    /// Asks the coordinator of a producer if that is this node and can answer at once; otherwise returns `None`.
+    /// Asks the coordinator of a producer if that is this node and can agree at once; otherwise returns `None`.
     pub fn enrol_at_once(&self, enrolling: &Enrolling) -> Option<Answers> {
         let answers = self.ask_here(enrolling).ok().filter(|ran| ran.commit.is_none())?.value;
-        if enrolling.is_early(&answers) {
+        if answers.iter().any(Result::is_err) {
             return None;
         }
         enrolling.apply(&answers);
@@ -76,11 +76,10 @@ impl TransactionCoordinators {
     async fn ask(&self, enrolling: &Enrolling) -> Result<Answers, ErrorCode> {
         match self.coordinator_of(&enrolling.transactional_id) {
             Some(broker) if broker == self.broker => {
-                let StepOutcome { value, commit } = self.ask_here(enrolling)?;
-                if let Some(commit) = commit {
-                    commit.wait().await?;
-                }
-                Ok(value)
+                let answers = self.ask_here(enrolling)?.committed().await?;
+                let refusals: Vec<ErrorCode> = answers.iter().filter_map(|answer| answer.err()).collect();
+                self.confirm(&enrolling.transactional_id, refusals).await?;
+                Ok(answers)
             }
             Some(broker) => self.ask_there(broker, enrolling).await.ok_or(ErrorCode::NETWORK_EXCEPTION),
             None => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
