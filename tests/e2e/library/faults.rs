@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Acks, PartitionIndex, ProducerConfig, ProducerRecord, SendError, TransactionConfig};
+use client::{Acks, ErrorCode, PartitionIndex, ProducerConfig, ProducerRecord, SendError, TransactionConfig};
 
 use super::proxy::{Fault, Faults, Proxy};
 use super::{block_on, connect, number, read_all, topic};
@@ -93,14 +93,25 @@ fn a_producer_continues_after_a_power_failure_lost_acknowledged_records() {
     });
 }
 
-/// A coordinator that has just taken over refuses every end of a transaction until all partitions know that of the one before: Apache
-/// Kafka does so.
+/// A coordinator of Apache Kafka that has just taken over refuses every end of a transaction until all partitions know that of the one
+/// before.
 #[test]
 fn a_producer_goes_on_unless_another_one_has_replaced_it() {
+    end_transactions_despite(ErrorCode::PRODUCER_FENCED);
+}
+
+/// A coordinator of Apache Kafka that was just replaced doesn't know the open transaction.
+#[test]
+fn a_producer_goes_on_after_the_refusal_of_an_outdated_coordinator() {
+    end_transactions_despite(ErrorCode::INVALID_TXN_STATE);
+}
+
+/// Aborts a transaction and commits one, while the first requests for that are refused with the error `code`.
+fn end_transactions_despite(code: ErrorCode) {
     let proxy = Proxy::bind();
     let address = proxy.address();
     let Some(broker) = behind(&proxy) else { return };
-    let faults = proxy.serve(broker.bootstrap(), Faults::fenced(3));
+    let faults = proxy.serve(broker.bootstrap(), Faults::refused(code, 3));
     block_on(async {
         let client = connect(&address).await;
         let topic = topic(&client, "refused", 1).await;
@@ -113,7 +124,7 @@ fn a_producer_goes_on_unless_another_one_has_replaced_it() {
             ended.unwrap();
         }
     });
-    assert_eq!(faults.lock().unwrap().done, [Fault::Fenced; 3]);
+    assert_eq!(faults.lock().unwrap().done, [Fault::Refused(code); 3]);
 }
 
 #[test]

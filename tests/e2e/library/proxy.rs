@@ -6,6 +6,8 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, mpsc};
 use std::thread;
 
+use client::ErrorCode;
+
 const PRODUCE: i16 = 0;
 const END_TXN: i16 = 26;
 /// The maximum number of requests of a connection that may wait for their responses.
@@ -24,9 +26,9 @@ pub enum Fault {
     Late,
     /// The proxy keeps the connection open, but passes no more of the broker's responses to the client.
     Silent,
-    /// The proxy responds to a request to end a transaction with PRODUCER_FENCED, and doesn't pass it on. No other request may be under
+    /// The proxy responds to a request to end a transaction with this error code, and doesn't pass it on. No other request may be under
     /// way.
-    Fenced,
+    Refused(ErrorCode),
 }
 
 const RANDOM: [Fault; 3] = [Fault::Lost, Fault::Unanswered, Fault::Late];
@@ -55,9 +57,9 @@ impl Faults {
         Faults { always: Some(fault), ..Faults::seeded(0, 1, u32::MAX) }
     }
 
-    /// Returns a choice that refuses the first `count` requests to end a transaction.
-    pub fn fenced(count: u32) -> Faults {
-        Faults { api: END_TXN, always: Some(Fault::Fenced), ..Faults::seeded(0, 1, count) }
+    /// Returns a choice that refuses the first `count` requests to end a transaction with the error `code`.
+    pub fn refused(code: ErrorCode, count: u32) -> Faults {
+        Faults { api: END_TXN, always: Some(Fault::Refused(code)), ..Faults::seeded(0, 1, count) }
     }
 
     fn next(&mut self, api: [u8; 2]) -> Option<Fault> {
@@ -161,8 +163,8 @@ fn requests(
         let frame = frame(&mut client)?;
         let fault = faults.lock().unwrap().next([frame[4], frame[5]]);
         match fault {
-            Some(Fault::Fenced) => {
-                client.write_all(&fenced(&frame))?;
+            Some(Fault::Refused(code)) => {
+                client.write_all(&refusal(&frame, code))?;
                 continue;
             }
             Some(Fault::Lost) => {
@@ -183,16 +185,15 @@ fn requests(
     }
 }
 
-/// Returns the response PRODUCER_FENCED to an EndTxn request of version 5.
-fn fenced(request: &[u8]) -> Vec<u8> {
+/// Returns the response with the error `code` to an EndTxn request of version 5.
+fn refusal(request: &[u8], code: ErrorCode) -> Vec<u8> {
     const SIZE: [u8; 4] = [0, 0, 0, 22];
     const HEADER_END: [u8; 1] = [0];
     const THROTTLE_MS: [u8; 4] = [0; 4];
-    const PRODUCER_FENCED: i16 = 90;
     const NO_PRODUCER: [u8; 10] = [0xff; 10];
     const BODY_END: [u8; 1] = [0];
     let correlation_id = &request[8..12];
-    let error = PRODUCER_FENCED.to_be_bytes();
+    let error = code.0.to_be_bytes();
     [&SIZE, correlation_id, &HEADER_END, &THROTTLE_MS, &error, &NO_PRODUCER, &BODY_END].concat()
 }
 

@@ -52,8 +52,8 @@ pub(super) async fn init(
 
 /// Commits or aborts a transaction. Returns the identity for the next one; `None` if the producer must request it.
 ///
-/// A coordinator of Apache Kafka that has just taken over refuses this with PRODUCER_FENCED until all partitions know the end of the last
-/// transaction. So the request is sent again as long as no other producer has replaced this one.
+/// Apache Kafka refuses this wrongly while the coordinator changes: the old one by its outdated state, and the new one until all partitions
+/// know the end of the last transaction. So the request is sent again as long as no other producer has replaced this one.
 pub(super) async fn end(
     coordinator: &Coordinator,
     producer: ProducerIdentity,
@@ -63,19 +63,21 @@ pub(super) async fn end(
     let deadline = Instant::now() + coordinator.client().config().request_timeout;
     for tries in 0.. {
         let ended = try_end(coordinator, producer, committed, has_own_epochs).await;
-        let is_fenced = ended.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::PRODUCER_FENCED));
-        if !is_fenced || Instant::now() >= deadline || !is_present(coordinator, producer).await {
+        let code = ended.as_ref().err().and_then(RequestError::code);
+        let may_pass = matches!(code, Some(ErrorCode::PRODUCER_FENCED | ErrorCode::INVALID_TXN_STATE));
+        if !may_pass || Instant::now() >= deadline || !is_present(coordinator, producer).await {
             return ended;
         }
+        coordinator.forget();
         coordinator.client().pause(tries).await;
     }
     unreachable!("there is always another try")
 }
 
-/// Returns whether the coordinator says that no other producer has replaced this one.
+/// Returns whether the coordinator says that no other producer has replaced this one. An outdated coordinator knows an earlier epoch.
 async fn is_present(coordinator: &Coordinator, producer: ProducerIdentity) -> bool {
     let described = coordinator.client().admin().describe_transaction(coordinator.name()).await;
-    described.is_ok_and(|present| (present.producer_id, present.producer_epoch) == (producer.id.0, producer.epoch.0))
+    described.is_ok_and(|present| present.producer_id == producer.id.0 && present.producer_epoch <= producer.epoch.0)
 }
 
 async fn try_end(
