@@ -63,7 +63,7 @@ impl KafkaNode {
         let options: &[&str] = if has_voters { &[] } else { &["--standalone"] };
         let node = KafkaNode::start(CLUSTER, bootstrap, &settings, more, options)?;
         // The controller serves brokers earlier than this node's own broker serves clients.
-        eventually("Apache Kafka's broker listens", || TcpStream::connect(&node.bootstrap).is_ok());
+        node.await_port();
         Some(node)
     }
 
@@ -89,6 +89,12 @@ impl KafkaNode {
         command.env("JAVA_TOOL_OPTIONS", "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.process = Some(command.spawn().unwrap());
+    }
+
+    /// Waits until the node accepts connections. On a busy machine that takes longer than clients wait for a response.
+    #[track_caller]
+    pub fn await_port(&self) {
+        eventually("Apache Kafka listens", || TcpStream::connect(&self.bootstrap).is_ok());
     }
 
     /// Stops the node in order, with SIGTERM, and waits until it has ended.

@@ -6,6 +6,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
+use serde_json::{Value, json};
+
 use super::apache::KafkaNode;
 use super::moving_leaders::{elect_preferred, move_replicas};
 use super::ours_under_kafka::{join, joining, lower_features};
@@ -14,6 +16,7 @@ use super::writers::{
     write_transactions,
 };
 use super::{eventually, lines_in, produce};
+use crate::cluster::until;
 use crate::foreign::clients::Client;
 use crate::foreign::members::Kind;
 use crate::harness::{Broker, serve, unused_address};
@@ -26,8 +29,10 @@ const CONTROLLER: i64 = 100;
 /// The ids of Apache Kafka's brokers, which Ottla replaces. The next id is that of the broker of Ottla that joins first.
 const KAFKAS: [i32; 3] = [1, 2, 3];
 const NEWCOMER: i32 = 4;
-/// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come soon.
-const MORE_SETTINGS: [&str; 4] = [
+/// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come soon. Sessions
+/// last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy machine.
+const MORE_SETTINGS: [&str; 5] = [
+    "broker.session.timeout.ms=3000",
     "offsets.topic.replication.factor=3",
     "transaction.state.log.replication.factor=3",
     "log.cleaner.backoff.ms=1000",
@@ -60,6 +65,7 @@ impl Cluster {
         let controller = KafkaNode::controller(CONTROLLER, &address, &settings)?;
         let start = |id: i32| KafkaNode::broker(super::apache::CLUSTER, id.into(), &quorum, &settings);
         let kafkas: Vec<KafkaNode> = KAFKAS.into_iter().map(start).collect::<Option<_>>()?;
+        kafkas.iter().for_each(KafkaNode::await_port);
         lower_features(&joining(NEWCOMER.into(), &quorum, &[]));
         let newcomer = join(&joining(NEWCOMER.into(), &quorum, &settings))?;
         let nodes = Nodes::of(kafkas.iter().map(KafkaNode::as_broker).chain([newcomer]).collect());
@@ -201,6 +207,8 @@ fn refuses_without_the_option(kafka: &mut KafkaNode) {
 fn replace_controller(cluster: &mut Cluster, clients: &Clients) -> Broker {
     let decide = |cluster: &Cluster| {
         clients.load.await_progress();
+        let is_ready = |shown: &Value| shown["controller"] == CONTROLLER && shown["down"] == json!([]);
+        until(cluster.nodes.running(), &["cluster"], is_ready);
         cluster.nodes.create("decided", &[])
     };
     cluster.controller.stop();
@@ -208,6 +216,7 @@ fn replace_controller(cluster: &mut Cluster, clients: &Clients) -> Broker {
     let first = decide(cluster);
     assert!(ours.stop().success());
     cluster.controller.start_again();
+    cluster.controller.await_port();
     let second = decide(cluster);
     cluster.controller.stop();
     let data = cluster.controller.data_dir();
