@@ -4,9 +4,10 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use crate::tools::python;
+use crate::tools::{available, python};
 
 /// The variable that tells the inner process that it has a network of its own.
 const INSIDE: &str = "OTTLA_INNER_TEST";
@@ -48,6 +49,9 @@ impl Network {
     pub fn run(test: &str, count: usize, body: impl FnOnce(&Network)) {
         if std::env::var_os(INSIDE).is_some() {
             return body(&Network::new(count));
+        }
+        if !available(Path::new("nft"), &["--version"]) || !available(Path::new("ip"), &["-Version"]) {
+            return;
         }
         for tool in ["nft list tables", "ip link", "nsenter --version"] {
             let mut command = Command::new("unshare");

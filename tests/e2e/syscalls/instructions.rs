@@ -12,6 +12,7 @@ use rustix::process::{Signal, kill_process};
 use crate::batch::{self, Identity, Record};
 use crate::harness::{OTTLA, PATIENCE, exits_in_time, lines_of, pid_of};
 use crate::raw::Connection;
+use crate::tools::available;
 
 /// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are 10 %
 /// above the numbers of the build that `.ci/run` makes, because compilers differ. Other release builds need fewer.
@@ -38,8 +39,8 @@ fn requests_stay_within_their_instruction_limits() {
     if cfg!(debug_assertions) || !cfg!(target_arch = "x86_64") {
         return eprintln!("skipped: the limits are for a release build for x86-64");
     }
-    if !Command::new("valgrind").arg("--version").stdout(Stdio::null()).status().is_ok_and(|status| status.success()) {
-        return eprintln!("skipped: valgrind is not installed");
+    if !available(Path::new("valgrind"), &["--version"]) {
+        return;
     }
     let base = instructions(None);
     let mut above = Vec::new();
