@@ -43,6 +43,8 @@ pub mod dynamic;
 mod encryption;
 pub mod environment;
 mod error;
+#[cfg(test)]
+mod fuzz;
 mod group;
 mod group_coordinator;
 pub mod in_force;
