@@ -19,7 +19,7 @@ fn number(variable: &str) -> Option<u64> {
 fn clusters_keep_their_promises_whatever_happens() {
     let (first, seeds) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
-        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(1_500)),
+        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(2_000)),
     };
     let (next, total) = (AtomicU64::new(first), Mutex::new(Report::default()));
     let work = || loop {
