@@ -190,12 +190,6 @@ pub enum StepError {
     /// all messages to the member that it was before.
     #[error("the message is for node {0}")]
     NotForMe(MemberId),
-    /// The leader relies on entries that this member has acknowledged and no longer has.
-    #[error(
-        "this node has lost a part of the metadata log, perhaps because its directory was replaced by an older copy: remove the \
-         node from the quorum, and let it join again with an empty directory"
-    )]
-    EntriesLost,
     /// The disk has no space for the entries or the snapshot in the message. The sender sends them again, so the member catches up
     /// when there is space.
     #[error("no room is left on the disk for the cluster metadata that another node sends")]

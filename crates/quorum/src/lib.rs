@@ -21,6 +21,7 @@ mod error;
 mod format1;
 mod journal;
 mod logger;
+mod lost;
 mod member;
 mod message;
 mod node;

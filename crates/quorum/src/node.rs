@@ -15,6 +15,7 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use crate::change::{self, Change};
 use crate::error::{ChangeError, ProposeError, QuorumError, StepError, is_full};
 use crate::journal::{Journal, Update};
+use crate::lost;
 use crate::member::MemberId;
 use crate::message::Message;
 use crate::state::{self, Applied, Position, epoch};
@@ -38,6 +39,8 @@ pub struct Quorum {
     pub(crate) senders: BTreeMap<u64, Arc<Voter>>,
     /// The size of the entries in the messages since the last turn, in bytes.
     pub(crate) received_bytes: u64,
+    /// `true` once this member has noticed that it lacks entries which it has acknowledged.
+    pub(crate) has_lost_entries: bool,
     pub(crate) failed: bool,
 }
 
@@ -255,8 +258,9 @@ impl Quorum {
         }
         self.check(&message.inner)?;
         self.make_room_for(&message.inner)?;
-        self.senders.insert(message.inner.from, message.sender);
-        self.engine.step(message.inner).map_err(StepError::Engine)
+        let Message { sender, inner, .. } = message;
+        self.senders.insert(inner.from, sender);
+        lost::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(StepError::Engine)
     }
 
     /// Checks what the engine takes for granted. It would panic otherwise.
@@ -264,7 +268,6 @@ impl Quorum {
         let last_index = self.engine.raft.raft_log.last_index();
         match message.msg_type {
             MessageType::MsgSnapshot => drop(Applied::from_snapshot(message.get_snapshot())?),
-            MessageType::MsgHeartbeat if message.commit > last_index => return Err(StepError::EntriesLost),
             MessageType::MsgAppend => {
                 let follows = |(index, entry): (u64, &Entry)| message.index.checked_add(index) == Some(entry.index);
                 if !(1..).zip(&message.entries).all(follows) {

@@ -231,6 +231,7 @@ impl Files<'_> {
             in_flight: None,
             senders: Default::default(),
             received_bytes: 0,
+            has_lost_entries: false,
             failed: false,
         })
     }

@@ -2,7 +2,7 @@
 
 use super::network::Network;
 use super::*;
-use crate::{Change, ProposeError, RecoverError, StepError, begin_anew, recover};
+use crate::{Change, RecoverError, StepError, begin_anew, recover};
 
 fn recover_node(sim: &SimDisk) -> Result<crate::Recovered, RecoverError> {
     recover(&Disk::sim(sim.clone()), Path::new(DIR), id(7_777))
@@ -95,18 +95,21 @@ fn a_quorum_that_lost_nobody_is_left_alone() {
 }
 
 #[test]
-fn a_member_that_got_an_older_copy_of_its_directory_reports_that() {
-    let mut network = Network::of_three();
-    let old = network.disks[&3].fork_after_process_crash();
-    (1..5).for_each(|number| network.commit(number));
-    network.tick(3);
-    network.nodes.remove(&3);
-    network.start(3, Start::Join, old);
-    network.node(1).tick();
-    network.node(1).tick();
-    let messages = network.node(1).ready().unwrap().messages;
-    let message = messages.into_iter().find(|message| message.to().node == BrokerId(3)).unwrap();
-    assert!(matches!(network.node(3).step(message), Err(StepError::EntriesLost)));
-    assert!(matches!(network.node(3).propose(level(9), NOW_MS), Err(ProposeError::NotLeader)));
-    network.commit(5);
+fn a_member_that_got_an_older_copy_of_its_directory_catches_up() {
+    for (node, is_compacted) in [(3, false), (3, true), (4, false), (4, true)] {
+        let mut network = Network::of_three();
+        network.join(4);
+        let old = network.disks[&node].fork_after_process_crash();
+        (1..5).for_each(|number| network.commit(number));
+        network.tick(3);
+        if is_compacted {
+            network.node(1).compact().unwrap();
+        }
+        network.nodes.remove(&node);
+        network.start(node, Start::Join, old);
+        network.tick(3);
+        assert_eq!((network.leader(), level_of(network.node(node))), (1, 4), "node {node}, {is_compacted}");
+        network.commit(5);
+        assert_eq!(level_of(network.node(node)), 5);
+    }
 }
