@@ -70,8 +70,7 @@ impl Consumer {
                 continue;
             }
             let topic = self.client.known_topic(&reader.topic);
-            let led = topic.as_ref().and_then(|topic| topic.partition(reader.partition));
-            let led = led.filter(|partition| partition.leader != BrokerId::NONE);
+            let led = topic.as_ref().and_then(|topic| reader.led_in(topic));
             let (Some(topic), Some(partition)) = (&topic, led) else {
                 found.unknown.push(Arc::clone(&reader.topic));
                 continue;
@@ -80,6 +79,7 @@ impl Consumer {
             if epoch != reader.leader_epoch && reader.last_epoch() != LeaderEpoch::NONE {
                 found.changed.push(LeaderChange { token, leader, epoch });
             } else if !self.fetching_from.contains(&leader) {
+                reader.topic_id = topic.id;
                 found.by_leader.entry(leader).or_default().push(FetchTarget {
                     token,
                     topic: Arc::clone(&reader.topic),
@@ -149,7 +149,8 @@ impl Consumer {
     }
 
     fn take_records(&mut self, wanted: &FetchTarget, data: &PartitionData<'_>, frame: &ResponseFrame) {
-        let Some(reader) = self.partitions.iter_mut().find(|reader| reader.token == wanted.token) else { return };
+        let is_it = |reader: &&mut PartitionReader| reader.token == wanted.token && reader.awaits(wanted.leader_epoch);
+        let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
         reader.high_watermark = Offset(data.high_watermark);
         let bytes = data.records.and_then(|records| records.bytes()).unwrap_or_default();
         let aborted = data.aborted_transactions.iter().flat_map(|aborted| aborted.iter());

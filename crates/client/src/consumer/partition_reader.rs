@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use record::{Batch, LeaderEpoch, Offset, PartitionIndex, batches};
+use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
 use tokio::time::Instant;
 
 use super::aborted::AbortedTransactions;
 use super::decode::{WantedRecords, decode_batch};
 use super::{ConsumerRecord, Damage};
-use crate::TopicPartition;
+use crate::{BrokerId, Partition, Topic, TopicPartition};
 
 /// The position of a partition reader whose start offset is not known yet.
 pub(super) const NO_POSITION: Offset = Offset(-1);
@@ -30,6 +30,8 @@ pub(super) struct PartitionReader {
     pub(super) high_watermark: Offset,
     /// The epoch of the last leader that was known to have the records that were read so far.
     pub(super) leader_epoch: LeaderEpoch,
+    /// The id of the topic in the latest Fetch request; zero before the first. A new topic of the same name has other leader epochs.
+    pub(super) topic_id: TopicId,
     /// The offset of the next record to decode.
     position: Offset,
     /// The offset of the next record to fetch. Records before it are fetched, but perhaps not decoded yet.
@@ -66,6 +68,7 @@ impl PartitionReader {
             end: None,
             high_watermark: Offset::default(),
             leader_epoch: LeaderEpoch::NONE,
+            topic_id: TopicId::ZERO,
             position,
             fetch_offset: position,
             last_epoch: LeaderEpoch::NONE,
@@ -104,6 +107,22 @@ impl PartitionReader {
     /// checked, and the pause after an error has passed.
     pub(super) fn may_be_asked(&self, now: Instant) -> bool {
         self.is_wanted() && !self.busy && self.not_before().is_none_or(|not_before| not_before <= now)
+    }
+
+    /// Returns the reader's partition in the metadata `topic`; `None` if it has no leader there, or an earlier one than the records that were
+    /// read. Such metadata come from a broker that is behind. The earlier leader would say that it lacks these records.
+    pub(super) fn led_in<'t>(&self, topic: &'t Topic) -> Option<&'t Partition> {
+        let is_same_topic = topic.id == self.topic_id && topic.id != TopicId::ZERO;
+        let is_outdated = |partition: &Partition| is_same_topic && partition.leader_epoch < self.last_epoch;
+        topic
+            .partition(self.partition)
+            .filter(|partition| partition.leader != BrokerId::NONE && !is_outdated(partition))
+    }
+
+    /// Returns whether the reader takes the response to a fetch in the leader epoch `epoch`. It takes none once it has begun to check the
+    /// next leader, because that check covers only the records up to then.
+    pub(super) fn awaits(&self, epoch: LeaderEpoch) -> bool {
+        !self.busy && epoch == self.leader_epoch
     }
 
     /// Returns the earliest time for the next request after an error; `None` without an error.

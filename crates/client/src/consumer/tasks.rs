@@ -87,8 +87,7 @@ impl Consumer {
     /// only errors for the retry timeout.
     fn take_topic(&mut self, name: &Arc<str>, found: Result<Arc<Topic>, RequestError>) -> Result<(), PollError> {
         let of_topic = self.partitions.iter().filter(|reader| reader.topic == *name && reader.is_wanted());
-        let has_leader =
-            |reader: &PartitionReader| found.as_ref().is_ok_and(|topic| topic.leader(reader.partition).is_some());
+        let has_leader = |reader: &PartitionReader| found.as_ref().is_ok_and(|topic| reader.led_in(topic).is_some());
         let failed: Vec<&PartitionReader> = of_topic.filter(|reader| !has_leader(reader)).collect();
         let Some(first) = failed.first() else { return Ok(()) };
         let subject = first.topic_partition().to_string();

@@ -99,3 +99,30 @@ fn a_failing_partition_is_delayed_and_reported_once_per_timeout() {
     reader.succeed();
     assert!(reader.may_be_asked(now));
 }
+
+/// The response may have records of a later epoch than the one whose end the next leader is asked for. They would look truncated.
+#[test]
+fn no_response_of_the_previous_leader_is_taken_once_the_next_one_is_checked() {
+    let mut reader = reader(0);
+    reader.leader_epoch = LeaderEpoch(4);
+    assert!(reader.awaits(LeaderEpoch(4)));
+    reader.busy = true;
+    assert!(!reader.awaits(LeaderEpoch(4)));
+    (reader.busy, reader.leader_epoch) = (false, LeaderEpoch(5));
+    assert!(!reader.awaits(LeaderEpoch(4)) && reader.awaits(LeaderEpoch(5)));
+}
+
+#[test]
+fn metadata_that_are_older_than_the_records_name_no_leader() {
+    let topic = |id, epoch| {
+        let (index, leader, leader_epoch) = (PartitionIndex(0), BrokerId(1), LeaderEpoch(epoch));
+        let (replicas, isr, offline_replicas) = Default::default();
+        let partitions = vec![Partition { index, leader, leader_epoch, replicas, isr, offline_replicas }];
+        Topic { name: "t".to_owned(), id: record::Uuid([id; 16]), is_internal: false, partitions }
+    };
+    let mut reader = reader(0);
+    reader.topic_id = topic(1, 0).id;
+    take(&mut reader, batch(0, 1));
+    assert!(reader.led_in(&topic(1, 2)).is_none() && reader.led_in(&topic(1, 3)).is_some());
+    assert!(reader.led_in(&topic(2, 0)).is_some(), "a new topic of the same name begins with epoch 0");
+}
