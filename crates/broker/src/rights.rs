@@ -25,14 +25,23 @@ const GROUP_CONFIGS: i8 = 32;
 
 /// The rights of the client that has sent a request. A clone outlives the request, and decides by the same access rules.
 #[derive(Clone, Debug, Default)]
-pub struct Rights(Option<Arc<Restricted>>);
+pub struct Rights(Option<Restricted>);
 
-/// A client for which access rules decide, or whose changes are written down.
-#[derive(Debug)]
+/// A client for which access rules decide, or whose changes are written down. Without an audit log it needs no memory of its own.
+#[derive(Clone, Debug)]
 struct Restricted {
     /// The authorizer; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
-    audit: Option<Arc<AuditLog>>,
+    audit: Option<Arc<AuditedRequest>>,
+    principal: Principal,
+    host: IpAddr,
+    api: ApiKey,
+}
+
+/// A request whose decisions go to the audit log. Dropping the value writes the refusals that are left.
+#[derive(Debug)]
+struct AuditedRequest {
+    log: Arc<AuditLog>,
     principal: Principal,
     host: IpAddr,
     api: ApiKey,
@@ -54,14 +63,13 @@ impl Rights {
         if authorizer.is_none() && audit.is_none() {
             return Rights::default();
         }
-        Rights(Some(Arc::new(Restricted {
-            authorizer: authorizer.cloned(),
-            audit: audit.cloned(),
-            principal: principal.clone(),
-            host: host.to_canonical(),
-            api,
-            refusals: Refusals::default(),
-        })))
+        let host = host.to_canonical();
+        let audited = |log: &Arc<AuditLog>| {
+            let (log, principal, refusals) = (Arc::clone(log), principal.clone(), Refusals::default());
+            Arc::new(AuditedRequest { log, principal, host, api, refusals })
+        };
+        let (authorizer, audit, principal) = (authorizer.cloned(), audit.map(audited), principal.clone());
+        Rights(Some(Restricted { authorizer, audit, principal, host, api }))
     }
 
     /// Checks that the client may use `operation` on `resource`. Counts a refusal, and logs it if there aren't too many.
@@ -105,15 +113,19 @@ impl Rights {
 
     /// Writes to the audit log that the client has used `operation` on `resource`, or could not. Call this where no access rule decides.
     pub fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: &str) {
-        if let Some(client) = &self.0 {
-            client.note(operation, resource, is_allowed, reason.to_owned());
+        if let Some(audit) = self.audit() {
+            audit.note(operation, resource, is_allowed, reason.to_owned());
         }
     }
 
     /// Writes the refusals so far to the audit log, with one line for each operation. Without a call, that happens when the last clone of the
     /// rights is dropped.
     pub fn write_refusals(&self) {
-        self.0.iter().for_each(|client| client.write_refusals());
+        self.audit().into_iter().for_each(AuditedRequest::write_refusals);
+    }
+
+    fn audit(&self) -> Option<&AuditedRequest> {
+        self.0.as_ref()?.audit.as_deref()
     }
 
     /// Returns whether the client may use `operation` on `resource`, without counting a refusal.
@@ -163,9 +175,7 @@ impl Restricted {
 
     /// Notes a refusal or a change of the cluster for the audit log. Reads and writes of records that are allowed are left out.
     fn write_down(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
-        if self.audit.is_none() {
-            return;
-        }
+        let Some(audit) = &self.audit else { return };
         let is_change = matches!(
             operation,
             Operation::Create
@@ -175,23 +185,9 @@ impl Restricted {
                 | Operation::CreateTokens
         );
         if !decision.is_allowed() {
-            self.refusals.add(operation, resource, decision);
+            audit.refusals.add(operation, resource, decision);
         } else if is_change {
-            self.note(operation, resource, true, decision.to_string());
-        }
-    }
-
-    fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) {
-        self.write(&DecidedOperation::new(operation, resource, is_allowed, reason));
-    }
-
-    fn write_refusals(&self) {
-        self.refusals.take().iter().for_each(|refused| self.write(refused));
-    }
-
-    fn write(&self, decided: &DecidedOperation) {
-        if let Some(audit) = &self.audit {
-            audit.decided(Who { principal: self.principal.as_str(), address: self.host }, self.api, decided);
+            audit.note(operation, resource, true, decision.to_string());
         }
     }
 
@@ -211,7 +207,21 @@ impl Restricted {
     }
 }
 
-impl Drop for Restricted {
+impl AuditedRequest {
+    fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) {
+        self.write(&DecidedOperation::new(operation, resource, is_allowed, reason));
+    }
+
+    fn write_refusals(&self) {
+        self.refusals.take().iter().for_each(|refused| self.write(refused));
+    }
+
+    fn write(&self, decided: &DecidedOperation) {
+        self.log.decided(Who { principal: self.principal.as_str(), address: self.host }, self.api, decided);
+    }
+}
+
+impl Drop for AuditedRequest {
     fn drop(&mut self) {
         self.write_refusals();
     }

@@ -1,4 +1,5 @@
-//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat.
+//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat, while access
+//! rules decide on each of them.
 #![expect(clippy::disallowed_types, reason = "the test is a client")]
 #![expect(unsafe_code, reason = "a counting allocator is an allocator")]
 
@@ -9,6 +10,7 @@ use std::net::TcpStream;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use record::{BatchBuilder, Compression, Timestamp};
+use wire::messages::create_acls::{AclCreation, CreateAclsRequest, CreateAclsResponse};
 use wire::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use wire::messages::find_coordinator::FindCoordinatorRequest;
@@ -115,6 +117,30 @@ impl Client {
         self.call(11, &FetchRequest { max_wait_ms: 0, min_bytes: 1, max_bytes: 1 << 20, topics, ..Default::default() })
     }
 
+    /// Allows the test's client everything with the topic `t` and the group `g`, by a literal rule and by one for a prefix.
+    fn add_rules(&mut self) {
+        const TOPIC_BY_NAME: (i8, &str, i8) = (2, "t", 3);
+        const GROUP_BY_PREFIX: (i8, &str, i8) = (3, "g", 4);
+        const ALL: i8 = 2;
+        const ALLOW: i8 = 3;
+        let rule = |(resource_type, resource_name, resource_pattern_type)| AclCreation {
+            resource_type,
+            resource_name,
+            resource_pattern_type,
+            principal: "User:ANONYMOUS",
+            host: "*",
+            operation: ALL,
+            permission_type: ALLOW,
+        };
+        self.call(
+            1,
+            &CreateAclsRequest { creations: [TOPIC_BY_NAME, GROUP_BY_PREFIX].into_iter().map(rule).collect() },
+        );
+        let (_, mut body) = wire::decode_response_header(&self.response, wire::ApiKey::CREATE_ACLS, 1).unwrap();
+        let created = CreateAclsResponse::decode(&mut body, 1).unwrap();
+        assert!(created.results.iter().all(|result| result.error_code.is_none()), "{created:?}");
+    }
+
     /// Makes the test's client the only member of the group `g`, and returns its member id.
     fn join(&mut self) -> String {
         self.call(3, &FindCoordinatorRequest { coordinator_keys: Array::EMPTY, key: "g", key_type: 0 });
@@ -161,7 +187,12 @@ fn median(counts: impl Iterator<Item = usize>) -> usize {
 fn produce_fetch_and_heartbeat_allocate_nothing() {
     IS_CLIENT.set(true);
     let data = tempfile::tempdir().unwrap();
-    let overrides = [("num.network.threads", "1"), ("group.initial.rebalance.delay.ms", "0")];
+    let overrides = [
+        ("num.network.threads", "1"),
+        ("group.initial.rebalance.delay.ms", "0"),
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("allow.everyone.if.no.acl.found", "true"),
+    ];
     let overrides = overrides.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec();
     let options = ottla_broker::Options {
         data_dirs: vec![data.path().to_owned()],
@@ -175,6 +206,7 @@ fn produce_fetch_and_heartbeat_allocate_nothing() {
     let mut client = Client { stream, request: Vec::new(), response: Vec::new() };
     let topic = CreatableTopic { name: "t", num_partitions: 1, replication_factor: 1, ..Default::default() };
     client.call(5, &CreateTopicsRequest { topics: Array::from(vec![topic]), ..Default::default() });
+    client.add_rules();
 
     // Lets buffers and tables reach their final size.
     (0..50).for_each(|_| _ = client.produce(1, 1));
