@@ -50,6 +50,17 @@ pub struct Progress {
     pub is_in_sync: bool,
 }
 
+impl Progress {
+    /// Returns the time since the follower had all records of the leader, whose log ends at `leader_end`; `None` if that is unknown. `now`
+    /// is the time on the monotonic clock.
+    pub fn time_behind(&self, leader_end: Offset, now: Duration) -> Option<Duration> {
+        match self.end {
+            Some(end) if end >= leader_end => Some(Duration::ZERO),
+            _ => self.caught_up_at.map(|caught_up| now.saturating_sub(caught_up)),
+        }
+    }
+}
+
 /// The state of one follower in one leader epoch.
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {

@@ -189,14 +189,14 @@ fn log(partition: &Partition) -> DescribedLog {
 /// on the monotonic clock of the node.
 fn with_followers(described: DescribedLog, partition: &Partition, now: Option<Duration>) -> DescribedLog {
     let Some(now) = now else { return described };
-    let end = partition.reader().end().offset.0;
+    let end = partition.reader().end().offset;
     let followers = partition.followers().into_iter().map(|follower| {
-        let lag = follower.end.map_or(-1, |copied| (end - copied.0).max(0));
-        let behind = follower.caught_up_at.map(|caught_up| now.saturating_sub(caught_up));
+        let lag = follower.end.map_or(-1, |copied| (end - copied).max(0));
+        let behind = follower.time_behind(end, now);
         FollowerProgress {
             broker_id: follower.follower.0,
             lag,
-            behind_ms: if lag == 0 { 0 } else { behind.map_or(-1, |behind| signed(behind.as_millis() as u64)) },
+            behind_ms: behind.map_or(-1, |behind| signed(behind.as_millis() as u64)),
         }
     });
     DescribeLogDirsPartition { followers: followers.collect(), ..described }

@@ -548,7 +548,7 @@ fn topics(text: &mut Text, metrics: &Metrics, of: &ScrapeSources<'_>) {
         each_partition(text, &open, (name, kind, help, value));
     }
     OFFSETS.into_iter().for_each(|what| each_partition(text, &open, what));
-    replicas::followers(text, &open);
+    replicas::followers(text, &open, metrics.clock.monotonic());
     text.metric("ottla_partition_cached_bytes", Gauge, CACHED_HELP);
     for (topic, index, partition) in &open {
         if let Some(bytes) = partition.cached_bytes().known() {
