@@ -6,6 +6,7 @@
 //! * Leader completeness: the newest leader has all committed records.
 //! * Log matching: all replicas have the same records below their high watermarks.
 //! * The high watermark of a leader never goes back.
+//! * Each replica in sync has all committed records, and its broker is not fenced.
 //!
 //! Once the faults end, all replicas must become in sync, with equal logs. A second test breaks each rule in turn and fails if no
 //! seed notices.
@@ -19,7 +20,7 @@ use rule::Rule;
 use world::World;
 
 /// All rules, each with a seed that is known to notice when it is broken.
-const RULES: [(Rule, u64); 11] = [
+const RULES: [(Rule, u64); 16] = [
     (Rule::RequestedReplicasCount, 8186),
     (Rule::RemovedReplicasCountUntilTheAnswer, 110),
     (Rule::TooFewCommitNothing, 7),
@@ -30,6 +31,11 @@ const RULES: [(Rule, u64); 11] = [
     (Rule::UnclearRequestsStayOpen, 64_555),
     (Rule::GreaterPartitionEpochWins, 27),
     (Rule::EpochsDecideTruncation, 30),
+    (Rule::EarlierEpochsAreCompared, 19),
+    (Rule::OnlyThePresentLeaderAlters, 489),
+    (Rule::AlterationsNameThePresentState, 8141),
+    (Rule::FencedBrokersDoNotJoin, 9),
+    (Rule::RestartedBrokersDoNotJoin, 9945),
     (Rule::UncleanReplicasAreNotEligible, 562),
 ];
 

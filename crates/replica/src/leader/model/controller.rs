@@ -87,14 +87,23 @@ impl Controller {
     /// Decides on a request of the broker `from`.
     pub(super) fn alter(&mut self, from: BrokerId, alteration: &Alteration) -> AlterationOutcome {
         let now = self.newest();
-        let is_current = now.leader == Some(from)
-            && now.term.leader_epoch == alteration.leader_epoch
-            && now.term.partition_epoch == alteration.partition_epoch;
+        let lacks = |rule| self.broken == Some(rule);
+        let is_leader = now.leader == Some(from) && now.term.leader_epoch == alteration.leader_epoch;
+        // Each new leader epoch comes with a new partition epoch, so the second check alone would refuse earlier leaders, too.
+        let is_current = match is_leader {
+            true => {
+                now.term.partition_epoch == alteration.partition_epoch || lacks(Rule::AlterationsNameThePresentState)
+            }
+            false => lacks(Rule::OnlyThePresentLeaderAlters),
+        };
         if !is_current {
             return AlterationOutcome::Unknown;
         }
-        if alteration.isr.iter().any(|(id, epoch)| !now.active(*id).is_some_and(|active| [active, -1].contains(epoch)))
-        {
+        let is_eligible = |(id, epoch): &(BrokerId, i64)| {
+            (now.active(*id).is_some() || lacks(Rule::FencedBrokersDoNotJoin))
+                && ([now.epoch_of(*id), -1].contains(epoch) || lacks(Rule::RestartedBrokersDoNotJoin))
+        };
+        if !alteration.isr.iter().all(is_eligible) {
             return AlterationOutcome::NotApplied;
         }
         let isr: Vec<BrokerId> = alteration.isr.iter().map(|(id, _)| *id).collect();

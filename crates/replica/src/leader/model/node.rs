@@ -160,6 +160,9 @@ impl Node {
         }
         let (from, end) = (fetch.fetched.end.0 as usize, self.log.len());
         let own = end_of_epoch(&self.log, fetch.fetched.epoch);
+        // Before KIP-279, a leader told only where the follower's epoch ends, whether it had that epoch or not.
+        let is_old = self.broken == Some(Rule::EarlierEpochsAreCompared);
+        let own = own.map(|own| if is_old { EpochEnd { epoch: fetch.fetched.epoch, ..own } } else { own });
         let diverging = divergence(fetch.fetched, own, latest(&self.log));
         let mut records = Vec::new();
         if diverging.is_none() {

@@ -23,6 +23,16 @@ pub(super) enum Rule {
     GreaterPartitionEpochWins,
     /// A follower truncates where its epochs differ from the leader's, not at its high watermark (KIP-101).
     EpochsDecideTruncation,
+    /// A leader that lacks the epoch of a follower's last record names its own earlier one, which the follower compares again (KIP-279).
+    EarlierEpochsAreCompared,
+    /// The controller refuses a request from an earlier leader epoch, or from a broker that doesn't lead.
+    OnlyThePresentLeaderAlters,
+    /// The controller refuses a request that is based on an earlier state of the partition.
+    AlterationsNameThePresentState,
+    /// The controller takes no fenced broker into the in-sync set.
+    FencedBrokersDoNotJoin,
+    /// The controller takes no broker into the in-sync set that has registered again since it fetched (KIP-903).
+    RestartedBrokersDoNotJoin,
     /// A broker that may have lost records leaves the in-sync set and the eligible leader replicas (KIP-966).
     UncleanReplicasAreNotEligible,
 }

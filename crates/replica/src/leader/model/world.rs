@@ -310,6 +310,14 @@ impl World {
             }
         }
         let newest = self.controller.newest();
+        // The controller elects from the in-sync set, and leaders wait for all of its members.
+        if let Some(fenced) = newest.term.isr.iter().find(|id| newest.active(**id).is_none()) {
+            return Err(format!("the fenced broker {fenced} is in sync"));
+        }
+        let members = newest.term.isr.iter().map(|id| &self.nodes[id.0 as usize]);
+        if let Some(node) = members.filter(|node| node.is_running).find(|node| !node.log.starts_with(&self.committed)) {
+            return Err(format!("broker {} is in sync and lacks committed records: {:?}", node.id, self.committed));
+        }
         let is_newest = |node: &&Node| node.leader.is_some() && node.leader_epoch == newest.term.leader_epoch;
         if let Some(leader) = self.nodes.iter().find(is_newest)
             && !leader.log.starts_with(&self.committed)
