@@ -431,3 +431,17 @@ fn readers_and_appends_go_on_while_the_log_is_compacted() {
     });
     assert!(records(&reader).len() < 100);
 }
+
+/// Apache Kafka knows keys by their MD5 hashes, so one of these two removes the other there. Marc Stevens found the pair.
+#[test]
+fn keys_with_the_same_md5_hash_are_different_keys() {
+    const KEYS: [&str; 2] = [
+        "TEXTCOLLBYfGiJUETHQ4hAcKSMd5zYpgqf1YRDhkmxHkhPWptrkoyz28wnI9V0aHeAuaKnak",
+        "TEXTCOLLBYfGiJUETHQ4hEcKSMd5zYpgqf1YRDhkmxHkhPWptrkoyz28wnI9V0aHeAuaKnak",
+    ];
+    let mut log = create(&SimDisk::new(), LogConfig::default());
+    append(&mut log, &KEYS.map(|key| keyed(Compression::None, &[(key, Some("1")), (key, Some("2"))])));
+    begin_segment(&mut log);
+    compact(&mut log, NOW.0);
+    assert_eq!(records(&log.reader()), [at(1, KEYS[0], Some("2")), at(3, KEYS[1], Some("2"))]);
+}

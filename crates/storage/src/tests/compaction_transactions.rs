@@ -115,6 +115,42 @@ proptest! {
     }
 }
 
+/// Recovers the log after a crash at each operation of a compaction, and after a second crash at each operation of some of those
+/// recoveries. All records were on disk before, so each state must have them.
+fn check_crashes(sim: &SimDisk, model: &Model) -> Result<(), TestCaseError> {
+    let recovered = |disk: &SimDisk, stop| model.check(&open(disk, small(), stop).reader());
+    for (ops, crashed) in sim.crash_points().enumerate() {
+        for subset in [Subset::None, Subset::All, Subset::Random(ops as u64)] {
+            let disk = crashed.power_failure(subset);
+            recovered(&disk, LastStop::PowerFailure)?;
+            for (again, crashed) in disk.crash_points().enumerate().skip(ops % 16).step_by(16) {
+                recovered(&crashed.power_failure(Subset::Random(again as u64)), LastStop::PowerFailure)?;
+            }
+        }
+        recovered(&crashed, LastStop::ProcessCrash)?;
+    }
+    Ok(())
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn no_crash_of_a_compaction_changes_what_is_committed(actions in prop::collection::vec(action(), 20..70)) {
+        let sim = SimDisk::new();
+        let (mut log, mut model) = (create(&sim, small()), Model::default());
+        for action in actions {
+            log.flush().unwrap();
+            log.dir().write_checkpoints().unwrap();
+            sim.forget_history();
+            model.run(&mut log, action);
+            if let Action::Compact(_) = action {
+                check_crashes(&sim, &model)?;
+            }
+        }
+    }
+}
+
 /// Without its entry in the index, an aborted record would count as the last one of its key, and take the committed one away for good.
 /// Earlier versions left no note by which a start notices the loss.
 #[test]

@@ -1,6 +1,9 @@
 //! Committed offsets expire after seven days unless a member needs them (KIP-211). A scan runs every ten minutes.
 
+use record::{ProducerId, TransactionResult};
+
 use super::*;
+use crate::PartitionState as _;
 
 /// The time between two scans for expired offsets, in seconds.
 const LOOK: u64 = 10 * 60;
@@ -13,6 +16,17 @@ fn offsets_without_a_group_protocol_expire_by_their_commits_and_then_the_group()
     assert_eq!(fixture.after(4 * DAY).tick(), [deleted("g", "t1", 1), group_deleted("g")]);
     assert_eq!(fixture.after(DAY).tick(), []);
     assert_eq!(fixture.groups(), Vec::<String>::new());
+}
+
+/// The tombstone would follow the pending offset in the log, and delete it after the commit (KAFKA-19163, KAFKA-19164).
+#[test]
+fn nothing_expires_that_an_open_transaction_commits() {
+    let mut fixture = given([offset("g", "t1", 0, 7, 8 * DAY), offset("h", "t1", 0, 7, 8 * DAY)]);
+    fixture.shard.replay_pending(ProducerId(1), &offset("g", "t1", 0, 9, 0));
+    fixture.shard.replay_pending(ProducerId(1), &offset("h", "t2", 0, 9, 0));
+    assert_eq!(fixture.after(LOOK).tick(), [deleted("h", "t1", 0)]);
+    fixture.shard.replay_end(ProducerId(1), TransactionResult::Commit);
+    assert_eq!([fixture.offsets("g"), fixture.offsets("h")], [["t1-0@9"], ["t2-0@9"]]);
 }
 
 #[test]
