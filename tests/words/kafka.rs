@@ -3,11 +3,12 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
 use crate::harness::{PATIENCE, unused_port};
+use crate::nodes::{ThreeNodes, listeners};
 use crate::subject::Subject;
 
 const CLUSTER: &str = "wordswordswordswordsAA";
@@ -40,25 +41,45 @@ pub fn java() -> Option<Command> {
 impl Kafka {
     /// Formats a data directory and starts Kafka on it. Returns `None` if Kafka isn't installed.
     ///
-    /// The cluster has no eligible leader replicas (KIP-966), because Ottla doesn't have them. With them, Kafka writes
-    /// `min.insync.replicas` into the metadata as a config of all brokers, and every description of a topic shows it.
+    /// Like a single node of Ottla, it has no eligible leader replicas (KIP-966). With them, Kafka writes `min.insync.replicas` into the metadata as a config
+    /// of all brokers, and every description of a topic shows it.
     pub fn start() -> Option<Kafka> {
+        let [port, controller] = [(); 2].map(|()| unused_port());
+        let own = format!("controller.quorum.voters=1@127.0.0.1:{controller}\n{}\n", listeners(port, controller));
+        let mut kafka = Kafka::launch(port, &own, &["--feature", "eligible.leader.replicas.version=0"])?;
+        kafka.await_ready();
+        Some(kafka)
+    }
+
+    /// Starts three nodes with all features, which are the brokers and the controllers of one cluster. Returns `None` like [`Kafka::start`].
+    pub fn start_three() -> Option<Vec<Kafka>> {
+        let nodes = ThreeNodes::new();
+        let voter = |(id, controller): (i32, &String)| format!("{id}@{controller}:{id:x>21}A");
+        let voters = (1..).zip(&nodes.controllers()).map(voter).collect::<Vec<_>>().join(",");
+        let launch = |(port, own): (u16, Vec<String>)| {
+            Kafka::launch(port, &format!("{}\n", own.join("\n")), &["--initial-controllers", &voters])
+        };
+        let mut kafkas: Vec<Kafka> = nodes.settings().map(launch).collect::<Option<_>>()?;
+        kafkas.iter_mut().for_each(Kafka::await_ready);
+        Some(kafkas)
+    }
+
+    /// Starts a node that serves clients at `port`. `own` are its own lines of settings, and `options` those of the tool that formats.
+    fn launch(port: u16, own: &str, options: &[&str]) -> Option<Kafka> {
         let (mut format, mut serve) = (java()?, java()?);
         let home = tempfile::Builder::new().prefix("ottla-words-").tempdir().unwrap();
-        let [port, controller] = [(); 2].map(|()| unused_port());
-        let properties = home.path().join("server.properties");
-        fs::write(&properties, settings(home.path(), port, controller)).unwrap();
+        let (properties, data) = (home.path().join("server.properties"), home.path().join("data"));
+        let common = fs::read_to_string(crate::SETTINGS).unwrap();
+        fs::write(&properties, format!("{common}{own}log.dirs={}\n", data.display())).unwrap();
         let log = File::create(home.path().join("log")).unwrap();
         format.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER, "-c"]).arg(&properties);
-        format.args(["--feature", "eligible.leader.replicas.version=0"]);
+        format.args(options);
         let formatted = format.stdout(log.try_clone().unwrap()).stderr(log.try_clone().unwrap()).status().unwrap();
         assert!(formatted.success(), "{}", fs::read_to_string(home.path().join("log")).unwrap());
         let logs = format!("-Dkafka.logs.dir={}", home.path().display());
         serve.args(["-Xmx640m", &logs, "kafka.Kafka"]).arg(&properties);
         let process = serve.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
-        let mut kafka = Kafka { process, address: format!("127.0.0.1:{port}"), home };
-        kafka.await_ready();
-        Some(kafka)
+        Some(Kafka { process, address: format!("127.0.0.1:{port}"), home })
     }
 
     fn await_ready(&mut self) {
@@ -66,7 +87,7 @@ impl Kafka {
         while !Subject::new(&self.address, &self.data_dir()).is_ready() {
             let ended = self.process.try_wait().unwrap();
             assert!(ended.is_none() && Instant::now() < deadline, "Kafka did not start: {ended:?}");
-            std::thread::yield_now();
+            std::thread::park_timeout(Duration::from_millis(20));
         }
     }
 
@@ -86,14 +107,4 @@ impl Drop for Kafka {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
-}
-
-fn settings(home: &Path, port: u16, controller: u16) -> String {
-    let common = fs::read_to_string(crate::SETTINGS).unwrap();
-    let data = home.join("data");
-    format!(
-        "{common}controller.quorum.voters=1@127.0.0.1:{controller}\n\
-         listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}\nlog.dirs={}\n",
-        data.display()
-    )
 }

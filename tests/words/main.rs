@@ -33,6 +33,7 @@ mod connect;
 mod differences;
 mod driver;
 mod kafka;
+mod nodes;
 mod normal;
 mod requests;
 mod subject;
@@ -41,6 +42,7 @@ mod transactions;
 
 use compare::Verdict;
 use kafka::Kafka;
+use nodes::ThreeNodes;
 use subject::Subject;
 
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/words/server.properties");
@@ -68,6 +70,14 @@ fn kafka_and_ottla_respond_alike() {
 fn kafkas_tools_print_the_same_for_kafka_and_ottla() {
     let (Some(kafka), Some(ottla)) = (Kafka::start(), ottla()) else { return };
     let mut verdict = Verdict::new("tools");
-    tools::compare(&kafka, &ottla, &mut verdict);
+    tools::compare(&tools::ONE_NODE, &[kafka], &[ottla], &mut verdict);
+    verdict.finish();
+}
+
+#[test]
+fn kafkas_tools_print_the_same_for_three_nodes_of_each() {
+    let (Some(kafka), Some(ottla)) = (Kafka::start_three(), ThreeNodes::new().start_ottla(SETTINGS)) else { return };
+    let mut verdict = Verdict::new("nodes");
+    tools::compare(&tools::THREE_NODES, &kafka, &ottla, &mut verdict);
     verdict.finish();
 }

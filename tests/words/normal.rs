@@ -98,6 +98,19 @@ pub fn tool(text: &str) -> String {
     lines.map(|line| figures(&duration(&times(&tool_id(line.trim_end()))))).collect::<Vec<_>>().join("\n")
 }
 
+/// Replaces each word of a tool's output by `#` that is a number or an id, and the blanks between two words by one space.
+pub fn shape(text: &str) -> String {
+    let is_value =
+        |word: &str| word.len() == 22 || word.contains(|letter: char| letter.is_ascii_digit() || letter == '#');
+    let line = |line: &str| {
+        let line = line.replace("some id", "#");
+        let words = line.split(|letter: char| letter.is_whitespace() || "\",".contains(letter));
+        let words = words.filter(|word| !word.is_empty()).map(|word| if is_value(word) { "#" } else { word });
+        words.collect::<Vec<_>>().join(" ")
+    };
+    text.lines().map(line).collect::<Vec<_>>().join("\n")
+}
+
 /// Replaces the id of a topic or a directory in a tool's output by the text `some id`. The id follows one of the labels.
 fn tool_id(line: &str) -> String {
     const LEN: usize = 22;

@@ -12,8 +12,9 @@ use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_quorum_request;
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{
-    CreateTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, DescribeQuorumRequest, FindCoordinatorRequest,
-    GroupId, HeartbeatRequest, IncrementalAlterConfigsRequest, MetadataRequest, RequestKind, ResponseKind, TopicName,
+    CreateTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, DescribeQuorumRequest, DescribeQuorumResponse,
+    FindCoordinatorRequest, GroupId, HeartbeatRequest, IncrementalAlterConfigsRequest, MetadataRequest, RequestKind,
+    ResponseKind, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
@@ -125,16 +126,18 @@ impl Subject {
 
     /// Returns the address at which the broker serves other nodes as a controller, `HOST:PORT`.
     pub fn controller(&self) -> String {
+        let listener = &self.quorum().nodes[0].listeners[0];
+        format!("{}:{}", &*listener.host, listener.port)
+    }
+
+    fn quorum(&self) -> DescribeQuorumResponse {
         let partition = describe_quorum_request::PartitionData::default();
         let topic = describe_quorum_request::TopicData::default()
             .with_topic_name(TopicName(StrBytes::from_static_str("__cluster_metadata")))
             .with_partitions(vec![partition]);
         let request = RequestKind::DescribeQuorum(DescribeQuorumRequest::default().with_topics(vec![topic]));
         match call(&self.address, 2, &request) {
-            ResponseKind::DescribeQuorum(quorum) => {
-                let listener = &quorum.nodes[0].listeners[0];
-                format!("{}:{}", &*listener.host, listener.port)
-            }
+            ResponseKind::DescribeQuorum(quorum) => quorum,
             other => panic!("{other:?}"),
         }
     }
@@ -147,6 +150,15 @@ impl Subject {
     /// Returns whether the broker accepts connections and has registered itself in the metadata.
     pub fn is_ready(&self) -> bool {
         TcpStream::connect(&self.address).is_ok() && !self.metadata(&[]).brokers.is_empty()
+    }
+
+    /// Waits until the broker's cluster has `count` brokers in service, and as many controllers that vote.
+    pub fn await_brokers(&self, count: usize) {
+        let deadline = Instant::now() + PATIENCE;
+        let voters = || self.quorum().topics[0].partitions[0].current_voters.len();
+        while self.metadata(&[]).brokers.len() < count || voters() < count {
+            assert!(Instant::now() < deadline, "the cluster of {} lacks nodes", self.address);
+        }
     }
 
     /// Returns the id of the broker's cluster.

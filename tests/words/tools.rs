@@ -6,6 +6,7 @@
 //! - Single quotes keep words with spaces together.
 //! - `<< text` at the end is the tool's input, with `\n` for line breaks.
 //! - `unordered` before a command allows any order of the lines in its output, and of the names in a list in brackets.
+//! - `shape` before a command compares only the words of its output, without numbers and ids, and in any order of the lines.
 //! - `file NAME TEXT` writes a file, which later commands can use as `$FILES/NAME`.
 //! - `begin ID TOPIC` begins a transaction of the producer ID, with a record in partition 0 of a topic.
 //! - Lines that begin with `#` are comments.
@@ -23,14 +24,20 @@ use crate::normal::{self, Words};
 use crate::subject::Subject;
 use crate::transactions;
 
-const LISTS: &[(&str, &str)] = &[
-    ("topics", include_str!("tools/topics.txt")),
-    ("configs", include_str!("tools/configs.txt")),
-    ("records", include_str!("tools/records.txt")),
-    ("cluster", include_str!("tools/cluster.txt")),
-    ("groups", include_str!("tools/groups.txt")),
-    ("transactions", include_str!("tools/transactions.txt")),
+/// Lists of commands, each with the beginning of the names of its cases.
+type Lists = [(&'static str, &'static str)];
+
+/// The commands for a single node.
+pub const ONE_NODE: [(&str, &str); 6] = [
+    ("tools/topics", include_str!("tools/topics.txt")),
+    ("tools/configs", include_str!("tools/configs.txt")),
+    ("tools/records", include_str!("tools/records.txt")),
+    ("tools/cluster", include_str!("tools/cluster.txt")),
+    ("tools/groups", include_str!("tools/groups.txt")),
+    ("tools/transactions", include_str!("tools/transactions.txt")),
 ];
+/// The commands for three nodes.
+pub const THREE_NODES: [(&str, &str); 1] = [("nodes/tools", include_str!("tools/nodes.txt"))];
 
 /// Kafka's command-line tools that the test can run: the name of each script without `kafka-`, and the tool's Java class.
 const TOOLS: &[(&str, &str)] = &[
@@ -78,15 +85,18 @@ struct Side {
     files: TempDir,
 }
 
-/// Runs all commands from `tools/*.txt` with Kafka and Ottla at the same time, and adds the comparison of the tools' output to
+/// Runs the commands of `lists` with the first node of Kafka and of Ottla at the same time, and adds the comparison of the tools' output to
 /// `verdict`.
-pub fn compare(kafka: &Kafka, ottla: &Broker, verdict: &mut Verdict) {
+pub fn compare(lists: &Lists, kafka: &[Kafka], ottla: &[Broker], verdict: &mut Verdict) {
     let commands: Vec<Command> =
-        commands().filter(|command| command.is_preparation() || verdict.wants(&command.case())).collect();
-    let sides = [(kafka.address().to_owned(), kafka.data_dir()), (ottla.bootstrap().to_owned(), ottla.data_dir())];
+        commands(lists).filter(|command| command.is_preparation() || verdict.wants(&command.case())).collect();
+    let sides: [(Vec<&str>, _); 2] = [
+        (kafka.iter().map(Kafka::address).collect(), kafka[0].data_dir()),
+        (ottla.iter().map(Broker::bootstrap).collect(), ottla[0].data_dir()),
+    ];
     let commands_ref = &commands;
     let said = std::thread::scope(|scope| {
-        let runs = sides.map(|(address, data)| scope.spawn(move || Side::of(&address, &data).runs(commands_ref)));
+        let runs = sides.map(|(addresses, data)| scope.spawn(move || Side::of(&addresses, &data).runs(commands_ref)));
         runs.map(|run| run.join().expect("the thread does not panic"))
     });
     for ((command, kafka), ottla) in commands.iter().zip(&said[0]).zip(&said[1]) {
@@ -96,8 +106,8 @@ pub fn compare(kafka: &Kafka, ottla: &Broker, verdict: &mut Verdict) {
     }
 }
 
-fn commands() -> impl Iterator<Item = Command> {
-    LISTS.iter().flat_map(|&(list, text)| {
+fn commands(lists: &Lists) -> impl Iterator<Item = Command> {
+    lists.iter().flat_map(|&(list, text)| {
         let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
         lines.map(move |line| Command { list, line })
     })
@@ -110,23 +120,25 @@ impl Command {
     }
 
     fn case(&self) -> String {
-        format!("tools/{}: {}", self.list, self.line)
+        format!("{}: {}", self.list, self.line)
     }
 }
 
 impl Side {
-    fn of(address: &str, data: &Path) -> Side {
-        let subject = Subject::new(address, data);
+    /// Waits until the nodes at `addresses` serve. The tools connect to the first one, whose logs are in `data`.
+    fn of(addresses: &[&str], data: &Path) -> Side {
+        let (address, subject) = (addresses[0], Subject::new(addresses[0], data));
+        subject.await_brokers(addresses.len());
         let files = tempfile::tempdir().unwrap();
         let (files_path, data) = (files.path().display().to_string(), data.display().to_string());
-        let port = address.rsplit(':').next().expect("an address has a port").to_owned();
-        let own = vec![
+        let port = |address: &&str| (address.rsplit(':').next().expect("an address has a port").to_owned(), "PORT");
+        let mut own = vec![
             (data.clone(), "DATA"),
             (files_path.clone(), "FILES"),
             (address.to_owned(), "ADDRESS"),
             (subject.cluster(), "CLUSTER"),
-            (port, "PORT"),
         ];
+        own.extend(addresses.iter().map(port));
         let places = vec![
             ("$B", format!("--bootstrap-server {address}")),
             ("$ADDRESS", address.to_owned()),
@@ -152,6 +164,7 @@ impl Side {
             return String::new();
         }
         let (line, unordered) = line.strip_prefix("unordered ").map_or((line, false), |line| (line, true));
+        let (line, is_shape) = line.strip_prefix("shape ").map_or((line, false), |line| (line, true));
         let (command, input) = line.split_once(" << ").unwrap_or((line, ""));
         let command =
             self.places.iter().rev().fold(command.to_owned(), |text, (name, place)| text.replace(name, place));
@@ -166,7 +179,8 @@ impl Side {
         self.subject.settle();
         let clean = |text: &str| {
             let text = normal::tool(&self.own.replace(text));
-            if unordered { sorted(&text) } else { text }
+            let text = if is_shape { normal::shape(&text) } else { text };
+            if unordered || is_shape { sorted(&text) } else { text }
         };
         format!("exit {}\n{}\nstderr:\n{}", ended.status, clean(&ended.stdout), clean(&ended.stderr))
     }
