@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::commit_request;
+use crate::cli::ottla;
+use crate::cluster::{shown, until};
 use crate::foreign::clients::Client;
 use crate::foreign::session::Session;
 use crate::groups::member::committed;
@@ -15,7 +17,9 @@ use crate::groups::{committed_error, find_coordinator};
 use crate::harness::{Broker, PATIENCE, unique};
 use crate::kafka_dump::Dumper;
 use crate::library;
+use crate::operators::http::{observed, scrape};
 use crate::raw::Connection;
+use crate::tools::output_of;
 use crate::transactions::writer::Writer;
 
 const EAGER: [&str; 6] = [
@@ -126,6 +130,43 @@ async fn await_compaction(client: &ottla_client::Client, topic: &str, most: usiz
         }
         assert!(Instant::now() < deadline, "{topic} still has {} records", records.len());
     }
+}
+
+/// No log ever gets dirty enough, so only `max.compaction.lag.ms` makes the cleaners work. Their budget of I/O holds for both together.
+#[test]
+fn old_records_are_compacted_within_the_budget_and_the_progress_is_shown() {
+    const BYTES_PER_SECOND: f64 = 500_000.0;
+    let budget = format!("log.cleaner.io.max.bytes.per.second={BYTES_PER_SECOND}");
+    let options = [&CLEANING[..], &["--set", "log.cleaner.threads=2", "--set", &budget]].concat();
+    let Some((broker, http)) = observed(&options) else { return };
+    let (mut connection, topics) = (Connection::open(&broker), ["a", "b", "c", "d"]);
+    let compaction = |topic: &str| shown(&broker, &["topic", "describe", topic])["partitions"][0]["compaction"].clone();
+    for topic in topics {
+        let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "1"), ("segment.ms", "5000")];
+        connection.create_topic_with(topic, 1, &configs);
+        write_rounds(&mut connection, topic);
+        until(&broker, &["topic", "describe", topic], |shown| {
+            shown["partitions"][0]["compaction"]["dirty"].as_u64() > Some(60_000)
+        });
+        assert_eq!(compaction(topic)["compacted_at"], Value::Null);
+    }
+    let dirty = scrape(&http).value("ottla_topic_dirty_bytes", &[("topic", "a")]);
+    assert_eq!(dirty, compaction("a")["dirty"].as_f64());
+
+    let begun = Instant::now();
+    for topic in topics {
+        output_of(&mut ottla(&broker, &["topic", "alter", topic, "--set", "max.compaction.lag.ms=60000"]), b"");
+    }
+    for topic in topics {
+        until(&broker, &["topic", "describe", topic], |shown| {
+            let compaction = &shown["partitions"][0]["compaction"];
+            compaction["dirty"] == 0 && compaction["compacted_at"].is_i64()
+        });
+    }
+    let (scraped, seconds) = (scrape(&http), begun.elapsed().as_secs_f64());
+    assert!(scraped.value("ottla_partition_compacted_timestamp_seconds", &[("topic", "a")]) > Some(1e9));
+    let bytes = scraped.sum("ottla_log_cleaner_io_bytes_total");
+    assert!(bytes > 480_000.0 && seconds > 0.8 * bytes / BYTES_PER_SECOND, "{bytes} bytes in {seconds} s");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::foreign::clients::java_works;
 use crate::foreign::session::{Process, java};
 use crate::harness::{Broker, OTTLA};
+use crate::mixed::MANY_CHECKPOINTS;
 use crate::tools::{available, output_of};
 
 const TOPIC: &str = "dumped";
@@ -36,7 +37,7 @@ const COMPLAINTS: [&str; 9] = [
 /// and codec. The broker is restarted after each, alternately by a kill and a clean stop.
 #[test]
 fn kafkas_dump_tool_accepts_our_files() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::own(&["--set", MANY_CHECKPOINTS]) else { return };
     let Some(mut dumper) = Dumper::start().filter(|_| available(Path::new("kcat"), &["-V"])) else { return };
     create_topic(&broker);
     let codecs = ["none", "gzip", "snappy", "lz4", "zstd", "none"];
@@ -55,6 +56,24 @@ fn kafkas_dump_tool_accepts_our_files() {
     check_indexes(&mut dumper, &dir);
     check_snapshots(&mut dumper, &dir);
     check_epochs(&fs::read_to_string(dir.join("leader-epoch-checkpoint")).unwrap());
+    check_metadata(&mut dumper, &broker.data_dir().join("__cluster_metadata-0"));
+}
+
+/// Checks that the tool decodes each record of the metadata log in `dir`, and of its checkpoint.
+fn check_metadata(dumper: &mut Dumper, dir: &Path) {
+    let mut decoded = |ending: &str| {
+        let files = paths(dir, ending);
+        let printed: String = files.chunks(1).map(|file| dumper.dump(file, &["--cluster-metadata-decoder"])).collect();
+        assert_no_complaint(&printed);
+        assert!(!printed.contains("Error at"), "{printed}");
+        printed
+    };
+    let (log, checkpoint) = (decoded(".log"), decoded(".checkpoint"));
+    assert!(log.contains(r#"payload: {"type":"#), "{log}");
+    let topic = format!(r#""name":"{TOPIC}""#);
+    for wanted in ["FEATURE_LEVEL_RECORD", "REGISTER_BROKER_RECORD", "PARTITION_RECORD", "CONFIG_RECORD", &topic] {
+        assert!(checkpoint.contains(wanted), "no {wanted} in {checkpoint}");
+    }
 }
 
 fn create_topic(broker: &Broker) {

@@ -1,10 +1,12 @@
 //! Tests of clusters that have nodes of Ottla and of Apache Kafka.
 
 pub mod apache;
+mod controllers;
 mod kafka_under_ours;
 mod moving_leaders;
 mod ours_under_kafka;
 mod replacing;
+mod secured;
 mod writers;
 
 use std::ops::Range;
@@ -27,7 +29,7 @@ const RECORDS: usize = 100_000;
 /// The time between two looks at a state that a test waits for.
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The setting with which controllers of both kinds write checkpoints of the metadata so often that every node that starts reads one.
-const MANY_CHECKPOINTS: &str = "metadata.log.max.record.bytes.between.snapshots=500";
+pub const MANY_CHECKPOINTS: &str = "metadata.log.max.record.bytes.between.snapshots=500";
 
 /// Creates a topic with 50 partitions, writes 100,000 records to it, and reads them as a group. Checks that each node leads its share, and
 /// that all replicas have the same bytes. `one` and `other` are nodes of different kinds: they answer the admin requests, and forward those

@@ -12,8 +12,7 @@ use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, fetch_request, produce_request, topic_name};
 use crate::cli::{json_lines, ottla};
 use crate::harness::{Broker, PATIENCE};
-use crate::operators::exposition::Exposition;
-use crate::operators::http::{get, observed};
+use crate::operators::http::{observed, scrape};
 use crate::raw::{Connection, error_name};
 use crate::tools::{kafka_tool, output_of};
 
@@ -31,13 +30,8 @@ fn metadata(connection: &mut Connection) -> i32 {
     connection.call(9, &MetadataRequest::default().with_topics(None)).throttle_time_ms
 }
 
-/// Returns the metrics at the HTTP endpoint `address` of a broker.
-fn metrics(address: &str) -> Exposition {
-    Exposition::parse(&get(address, "/metrics").1)
-}
-
 fn throttled_seconds(address: &str) -> f64 {
-    metrics(address).value("ottla_throttled_seconds_total", &[]).unwrap()
+    scrape(address).value("ottla_throttled_seconds_total", &[]).unwrap()
 }
 
 /// Sends requests by `call`, which returns the throttle time in milliseconds, until the client must pause. Asserts that the connection
@@ -93,7 +87,7 @@ fn quotas_never_let_nodes_pause() {
     let _second = Broker::own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
     output_of(&mut ottla(&first, &["topic", "create", "t", "--partitions", "4", "--replication-factor", "2"]), b"");
     set(&first, &["--user", "*", "request_percentage=0", "consumer_byte_rate=0", "controller_mutation_rate=0"]);
-    let requests = |api| metrics(&http).value("ottla_requests_total", &[("api", api)]).unwrap_or_default();
+    let requests = |api| scrape(&http).value("ottla_requests_total", &[("api", api)]).unwrap_or_default();
     let throttled = throttled_seconds(&http);
     for api in ["BrokerHeartbeat", "QuorumMessages", "Fetch"] {
         let (before, begun) = (requests(api), Instant::now());

@@ -49,6 +49,21 @@ impl KafkaNode {
         KafkaNode::start(CLUSTER, controller.to_owned(), &settings, more, &["--standalone"])
     }
 
+    /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and their ids count from
+    /// `first`. Returns `None` like [`KafkaNode::broker`].
+    pub fn controllers(first: i64, addresses: &[String]) -> Option<Vec<KafkaNode>> {
+        let voter = |(node, address)| format!("{node}@{address}:{node:x>21}A");
+        let voters = (first..).zip(addresses).map(voter).collect::<Vec<_>>().join(",");
+        let start = |(node, address): (i64, &String)| {
+            let settings = format!(
+                "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={}\nlisteners=CONTROLLER://{address}",
+                addresses.join(",")
+            );
+            KafkaNode::start(CLUSTER, address.clone(), &settings, &[], &["--initial-controllers", &voters])
+        };
+        (first..).zip(addresses).map(start).collect()
+    }
+
     /// Founds a cluster whose only broker and controller is node 1, which listens for other nodes at `controller`. `quorum` is the setting
     /// that names the controller, `more` are other settings. The node knows ACLs, and all clients are superusers. Returns `None` like
     /// [`KafkaNode::broker`].
@@ -85,7 +100,7 @@ impl KafkaNode {
         assert!(self.process.is_none(), "the node was started while it still runs");
         let log = File::options().create(true).append(true).open(self.home.path().join("log")).unwrap();
         let mut command = kafka_tool("kafka.Kafka").expect("Apache Kafka formatted the directory");
-        command.arg(self.home.path().join("server.properties"));
+        command.arg(self.settings_file());
         command.env("JAVA_TOOL_OPTIONS", "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.process = Some(command.spawn().unwrap());
@@ -116,11 +131,21 @@ impl KafkaNode {
 
     /// Starts Ottla in place of the stopped node: on its data, at its address, and with its `server.properties`.
     pub fn continue_as_ottla(&self) -> Broker {
-        let file = self.home.path().join("server.properties");
+        self.start_ottla(&["--replace-kafka"])
+    }
+
+    /// Starts Ottla with the data directory, the address and the `server.properties` of the stopped node, and with `more` options.
+    pub fn start_ottla(&self, more: &[&str]) -> Broker {
+        let file = self.settings_file();
         let text = fs::read_to_string(&file).unwrap();
         let listeners = text.lines().find(|line| line.starts_with("listeners=")).expect("the node has listeners");
-        let options = ["--config", file.to_str().expect("the path is UTF-8"), "--set", listeners, "--replace-kafka"];
-        Broker::on_data_of(self.home.path().join("data"), &self.bootstrap, &options)
+        let options = ["--config", file.to_str().expect("the path is UTF-8"), "--set", listeners];
+        Broker::on_data_of(self.data_dir(), &self.bootstrap, &[&options, more].concat())
+    }
+
+    /// Returns the path of the node's `server.properties`.
+    pub fn settings_file(&self) -> PathBuf {
+        self.home.path().join("server.properties")
     }
 
     /// Returns the path of the node's data directory.

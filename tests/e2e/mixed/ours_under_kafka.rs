@@ -104,7 +104,7 @@ fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     until_both_serve(&kafkas);
     assert_eq!(lines_in(&kafkas, &topic), 1_000);
 
-    // A broker of Ottla would answer that it has no authorizer.
+    // This broker of Ottla was started without an authorizer, so it would refuse the request.
     let acl = ["--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", &topic];
     run_tool("org.apache.kafka.tools.AclCommand", &[&["--bootstrap-controller", &controller], &acl[..]].concat());
     assert_eq!(ours.wait().code(), Some(NEEDS_OPERATOR), "{}", ours.stderr());

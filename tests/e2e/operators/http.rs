@@ -5,6 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Instant;
 
+use super::exposition::Exposition;
 use crate::harness::{Broker, PATIENCE};
 
 /// Starts a broker that serves metrics, and returns it with the `HOST:PORT` of its HTTP endpoint. Returns `None` if the tests run
@@ -38,6 +39,13 @@ pub fn exchange(address: &str, request: &[u8]) -> (u16, String, String) {
 pub fn get(address: &str, path: &str) -> (u16, String) {
     let (status, _, body) = exchange(address, format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes());
     (status, body)
+}
+
+/// Returns the metrics at the HTTP endpoint `address` of a broker.
+pub fn scrape(address: &str) -> Exposition {
+    let (status, text) = get(address, "/metrics");
+    assert_eq!(status, 200);
+    Exposition::parse(&text)
 }
 
 #[test]

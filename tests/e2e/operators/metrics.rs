@@ -3,17 +3,10 @@
 
 use std::path::Path;
 
-use super::exposition::Exposition;
-use super::http::{get, observed};
+use super::http::{observed, scrape};
 use super::small_batch;
 use crate::harness::unique;
 use crate::raw::Connection;
-
-fn scrape(address: &str) -> Exposition {
-    let (status, text) = get(address, "/metrics");
-    assert_eq!(status, 200);
-    Exposition::parse(&text)
-}
 
 #[test]
 fn metrics_match_the_requests() {

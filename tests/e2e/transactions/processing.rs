@@ -187,14 +187,19 @@ impl Load {
         expect_valid(name, self.ledgers.path(), &Options::default()).counts.committed
     }
 
-    /// Waits until a group has processed all records before `ends`, and returns its committed offsets.
+    /// Waits until a group has processed all records before `ends`, and returns its committed offsets. After a long campaign the group is far
+    /// behind, so only a standstill counts as a failure.
     fn until_processed(&self, nodes: &Nodes, group: &str, ends: &[i64]) -> Vec<i64> {
-        let deadline = Instant::now() + PATIENCE;
+        let (mut deadline, mut processed) = (Instant::now() + PATIENCE, 0);
         loop {
             let mut coordinator = coordinator(nodes, 0, group).1;
             let offsets = committed::offsets(&mut coordinator, group, &self.shared.inputs, INPUT_PARTITIONS);
             if let Some(offsets) = offsets.as_ref().filter(|offsets| *offsets == ends) {
                 return offsets.clone();
+            }
+            let sum: i64 = offsets.iter().flatten().sum();
+            if sum > processed {
+                (deadline, processed) = (Instant::now() + PATIENCE, sum);
             }
             let errors = || self.shared.errors.lock().unwrap().clone();
             assert!(Instant::now() < deadline, "{group} has processed {offsets:?} of {ends:?}: {:?}", errors());
