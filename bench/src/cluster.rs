@@ -15,6 +15,7 @@ use anyhow::Result;
 
 use crate::harness::Setup;
 use crate::report::{Outputs, Report};
+use crate::speed::warm::WarmMemory;
 use nodes::Nodes;
 use outages::Fault;
 use results::{Figures, Results};
@@ -67,6 +68,7 @@ impl Options {
 
 /// Runs the measurements on three nodes of Ottla, then on three of Apache Kafka if requested, and returns the table.
 pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+    let _warm = WarmMemory::prepare()?;
     let mut results = Results::default();
     for kafka in std::iter::once(None).chain(options.kafka.as_deref().map(Some)) {
         let mut keep = |figures: Figures| {

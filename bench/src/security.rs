@@ -3,6 +3,7 @@
 mod figure;
 mod logins;
 mod pauses;
+mod refusals;
 mod rules;
 
 use std::path::PathBuf;
@@ -18,7 +19,9 @@ use figure::Figure;
 const COLUMNS: &[&str] = &["case", "server", "unit", "median", "lowest", "highest", "of kafka", "runs"];
 
 /// The settings of all measured brokers: a listener with SCRAM, and rules that decide only about topics that have some.
-const SETTINGS: [&str; 5] = [
+const SETTINGS: [&str; 6] = [
+    // The delay would hide how long the broker needs to refuse a client.
+    "connection.failed.authentication.delay.ms=0",
     "sasl.enabled.mechanisms=SCRAM-SHA-512",
     "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -53,6 +56,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
         for broker in &brokers {
             let server = Target::of(broker)?;
             let mut figures = logins::measure(&server, broker.second_listener()?)?;
+            figures.extend(refusals::measure(broker.second_listener()?)?);
             figures.extend(rules::measure(&server)?);
             figures.extend(pauses::measure(&server)?);
             figures.into_iter().for_each(|figure| add(&mut lines, &server, figure));

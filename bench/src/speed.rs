@@ -13,7 +13,7 @@ mod start;
 mod summary;
 mod topics;
 pub mod values;
-mod warm;
+pub mod warm;
 pub mod workload;
 
 use std::time::Duration;

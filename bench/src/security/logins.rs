@@ -21,7 +21,8 @@ use crate::target::Target;
 const LOGINS: usize = 2_000;
 /// The number of clients that log in at the same time, so that the server does not wait for one of them.
 const CLIENTS: usize = 4;
-const USER: &str = "bench";
+/// The name of the only user.
+pub const USER: &str = "bench";
 const PASSWORD: &str = "benchmark";
 
 /// Adds the user and logs in at `address`, the listener of `server` with SCRAM.
