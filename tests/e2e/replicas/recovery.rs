@@ -1,4 +1,4 @@
-//! A cluster that has lost most of its controllers for good.
+//! A cluster that has lost most of its controllers for good, and a node that has lost its latest state.
 
 use std::process::Command;
 
@@ -82,4 +82,31 @@ fn a_node_that_no_controller_hears_is_not_ready() {
     assert!(ready().1.starts_with("fenced: "), "{:?}", ready());
     others.iter().for_each(|node| signal(node, Signal::CONT));
     until_status(200);
+}
+
+/// The active controller knows that the node had more metadata than its backup has, and the leaders that it had more records.
+#[test]
+fn a_node_that_is_restored_from_a_backup_catches_up() {
+    let Some(mut nodes) = Nodes::start(3) else { return };
+    let active = shown(nodes.node(1), &["cluster"])["controller"].as_i64().unwrap() as i32;
+    let (id, old) = (nodes.others(active)[0], nodes.create("old", &["--partitions", "3"]));
+    let (data, backup) = (nodes.node(id).data_dir(), nodes.node(id).home().join("backup"));
+    assert!(nodes.node_mut(id).stop().success());
+    output_of(Command::new("cp").arg("-a").args([&data, &backup]), b"");
+    nodes.node_mut(id).start_again_there();
+    nodes.until_in_sync(&old);
+    let new = nodes.create("new", &["--partitions", "3"]);
+    for topic in [&old, &new] {
+        nodes.ottla(&["produce", topic, "--partitioner", "round-robin"], "a\nb\nc\n");
+    }
+
+    assert!(nodes.node_mut(id).stop().success());
+    std::fs::remove_dir_all(&data).unwrap();
+    std::fs::rename(&backup, &data).unwrap();
+    nodes.node_mut(id).start_again_there();
+    for topic in [&old, &new] {
+        nodes.until_in_sync(topic);
+        nodes.assert_equal_logs(topic);
+        assert_eq!(nodes.ottla(&["consume", topic], "").lines().count(), 3);
+    }
 }
