@@ -9,6 +9,7 @@
 //! - `shape` before a command compares only the words of its output, without numbers and ids, and in any order of the lines.
 //! - `file NAME TEXT` writes a file, which later commands can use as `$FILES/NAME`.
 //! - `begin ID TOPIC` begins a transaction of the producer ID, with a record in partition 0 of a topic.
+//! - `skip-producer-ids ID` takes producer ids from the broker, so that the next producer gets ID.
 //! - Lines that begin with `#` are comments.
 
 use std::path::Path;
@@ -116,7 +117,7 @@ fn commands(lists: &Lists) -> impl Iterator<Item = Command> {
 impl Command {
     /// Returns whether the line runs no tool, but prepares something for later commands.
     fn is_preparation(&self) -> bool {
-        ["file ", "begin "].iter().any(|word| self.line.starts_with(word))
+        ["file ", "begin ", "skip-producer-ids "].iter().any(|word| self.line.starts_with(word))
     }
 
     fn case(&self) -> String {
@@ -161,6 +162,10 @@ impl Side {
         }
         if let Some((id, topic)) = line.strip_prefix("begin ").and_then(|names| names.split_once(' ')) {
             transactions::begin(self.subject.address(), id, topic);
+            return String::new();
+        }
+        if let Some(id) = line.strip_prefix("skip-producer-ids ") {
+            transactions::skip_producer_ids(self.subject.address(), id.parse().expect("a producer id is a number"));
             return String::new();
         }
         let (line, unordered) = line.strip_prefix("unordered ").map_or((line, false), |line| (line, true));

@@ -5,8 +5,8 @@ use std::time::Instant;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, FindCoordinatorRequest, InitProducerIdRequest, ProduceRequest, ProducerId, RequestKind,
-    ResponseKind, TopicName, TransactionalId,
+    AddPartitionsToTxnRequest, FindCoordinatorRequest, InitProducerIdRequest, InitProducerIdResponse, ProduceRequest,
+    ProducerId, RequestKind, ResponseKind, TopicName, TransactionalId,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -34,11 +34,7 @@ pub fn begin(address: &str, id: &str, topic: &str) {
         .with_transaction_timeout_ms(900_000)
         .with_producer_id(ProducerId(-1))
         .with_producer_epoch(-1);
-    let producer = served(address, 4, &RequestKind::InitProducerId(init), |response| match response {
-        ResponseKind::InitProducerId(producer) => producer.error_code,
-        other => panic!("{other:?}"),
-    });
-    let ResponseKind::InitProducerId(producer) = producer else { unreachable!("the type was checked") };
+    let producer = init_producer(address, init);
     let topic = TopicName(StrBytes::from_string(topic.to_owned()));
     let partition = AddPartitionsToTxnTopic::default().with_name(topic.clone()).with_partitions(vec![0]);
     let adding = AddPartitionsToTxnRequest::default()
@@ -66,6 +62,21 @@ pub fn begin(address: &str, id: &str, topic: &str) {
         ResponseKind::Produce(produced) => produced.responses[0].partition_responses[0].error_code,
         other => panic!("{other:?}"),
     });
+}
+
+/// Takes producer ids from the broker at `address`, until the next one is `next`.
+pub fn skip_producer_ids(address: &str, next: i64) {
+    let init = InitProducerIdRequest::default().with_transactional_id(None);
+    while *init_producer(address, init.clone()).producer_id + 1 < next {}
+}
+
+fn init_producer(address: &str, request: InitProducerIdRequest) -> InitProducerIdResponse {
+    let response = served(address, 4, &RequestKind::InitProducerId(request), |response| match response {
+        ResponseKind::InitProducerId(producer) => producer.error_code,
+        other => panic!("{other:?}"),
+    });
+    let ResponseKind::InitProducerId(producer) = response else { unreachable!("the type was checked") };
+    producer
 }
 
 /// Repeats a request until the coordinator is ready, and returns the response. `error` returns the error code in it, which must be 0.
