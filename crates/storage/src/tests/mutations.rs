@@ -57,9 +57,12 @@ fn all_files(sim: &SimDisk) -> Vec<PathBuf> {
 
 /// Returns the result of reading from each offset of the log: a batch, or `None` for damage.
 fn served(log: &Log) -> Result<Vec<Option<Expected>>, String> {
+    served_from(log, log.reader().log_start_offset())
+}
+
+fn served_from(log: &Log, mut from: Offset) -> Result<Vec<Option<Expected>>, String> {
     let reader = log.reader();
     let mut found = Vec::new();
-    let mut from = reader.log_start_offset();
     while from < reader.end().offset {
         match read_batch(&reader, from) {
             Ok(Some(slice)) => {
@@ -271,8 +274,11 @@ fn check_usable(written: &WrittenLog, sim: &SimDisk, context: &str) {
     let log = Log::open(&log_dir(sim), NAME, small(), LastStop::PowerFailure)
         .unwrap_or_else(|error| panic!("{context}: {error}"));
     assert_eq!(log.reader().end().offset, end + 1, "{context}: the second open lost what was appended");
-    let again = served(&log).unwrap_or_else(|error| panic!("{context}: {error}"));
-    assert_eq!(again.last().unwrap().as_ref().map(|batch| batch.base), Some(end.0), "{context}");
+    served(&log).unwrap_or_else(|error| panic!("{context}: {error}"));
+    // A damaged header may have moved the log's end by millions of offsets, which are too many to read one by one.
+    let appended = served_from(&log, end).unwrap_or_else(|error| panic!("{context}: {error}"));
+    let bases: Vec<_> = appended.iter().map(|batch| batch.as_ref().map(|batch| batch.base)).collect();
+    assert_eq!(bases, [Some(end.0)], "{context}");
 }
 
 /// Opening, reading and writing a log doesn't panic if its directory has names and contents that no process has written.
