@@ -87,8 +87,9 @@ fn measure(broker: &Broker, options: &Options, report: &mut Report) -> Result<()
 
     compact(&server)?;
     let (cpu_ns, begin, mut meanwhile) = (server.cpu_ns_of(CLEANER)?, Instant::now(), Vec::new());
+    let patience = PATIENCE * u32::try_from(options.million_keys.div_ceil(10))?;
     while compacted_to(&broker.data()) < active {
-        ensure!(begin.elapsed() < PATIENCE, "the topic is not compacted");
+        ensure!(begin.elapsed() < patience, "the topic is not compacted");
         meanwhile.push(clients.run_a_second()?);
     }
     let (seconds, cpu_seconds) = (begin.elapsed().as_secs_f64(), (server.cpu_ns_of(CLEANER)? - cpu_ns) as f64 / 1e9);
