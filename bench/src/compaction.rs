@@ -46,10 +46,13 @@ const RECORDS_OF_KEY: u64 = 2;
 const RECORDS_OF_BATCH: u64 = 1_000;
 /// The number of seconds for which latencies are measured before the compaction.
 const SECONDS_BEFORE: usize = 5;
+/// The most memory that Kafka gets for keys. They are in one Java array, and Kafka doesn't start with 2 GiB or more.
+const KAFKA_MAP_BYTES_MAX: u64 = (1 << 31) - 1024;
 
 /// The options of the program `compaction`.
 pub struct Options {
-    /// The number of different keys, in millions. The brokers get as much memory for them as all need (`log.cleaner.dedupe.buffer.size`).
+    /// The number of different keys, in millions. The brokers get as much memory for them as all need (`log.cleaner.dedupe.buffer.size`), if
+    /// they can use it.
     pub million_keys: u64,
     /// The size of the values in bytes.
     pub value_bytes: usize,
@@ -61,9 +64,11 @@ pub struct Options {
 pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
     let mut report = Report::new("compaction", COLUMNS).plotted(&[], "server", "MB per CPU s");
     // Both brokers need 24 bytes for a key and fill 90 % of the memory.
-    let memory = format!("log.cleaner.dedupe.buffer.size={}", options.million_keys * 27_000_000 + (1 << 20));
-    let settings = [memory.as_str(), "log.cleaner.backoff.ms=100"];
+    let needed = options.million_keys * 27_000_000 + (1 << 20);
     for kafka in std::iter::once(None).chain(options.kafka.as_deref().map(Some)) {
+        let bytes = if kafka.is_some() { needed.min(KAFKA_MAP_BYTES_MAX) } else { needed };
+        let memory = format!("log.cleaner.dedupe.buffer.size={bytes}");
+        let settings = [memory.as_str(), "log.cleaner.backoff.ms=100"];
         let broker = match kafka {
             Some(dist) => Broker::kafka(setup, dist, &settings)?,
             None => Broker::start(setup, &["--set", settings[0], "--set", settings[1]])?,
