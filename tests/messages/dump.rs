@@ -71,12 +71,13 @@ pub fn theirs(value: &impl Debug) -> String {
 }
 
 /// Replaces each id in the text of a message, such as `00000000-0000-0000-0000-000000000001`, by the text that this crate has
-/// for it.
+/// for it. An id in a string, such as that of a group's member, stays.
 fn map_ids(text: &str) -> String {
     let (mut done, mut rest) = (String::new(), text);
     while let Some(hyphen) = rest.find('-') {
         let start = rest.floor_char_boundary(hyphen.saturating_sub(8));
-        let id = rest.get(start..start + 36).filter(|id| is_id(id));
+        let before = text[..text.len() - rest.len() + start].chars().next_back();
+        let id = rest.get(start..start + 36).filter(|id| is_id(id) && !matches!(before, Some('-' | '"')));
         let (end, changed) = id.map_or((hyphen + 1, rest[start..=hyphen].to_owned()), |id| (start + 36, uuid(id)));
         done = done + &rest[..start] + &changed;
         rest = &rest[end..];
