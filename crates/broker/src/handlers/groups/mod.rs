@@ -130,12 +130,9 @@ pub fn respond_after<T: 'static>(
     let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
     Handled::later(async move {
         tokio::time::sleep(pause).await;
-        let committed = match ran.commit {
-            Some(commit) => commit.wait().await,
-            None => Ok(()),
-        };
+        let committed = ran.committed().await;
         drop(waiting);
-        move |outbox: &mut Outbox| write(&responder, committed.map(|()| ran.value), outbox)
+        move |outbox: &mut Outbox| write(&responder, committed, outbox)
     })
 }
 
