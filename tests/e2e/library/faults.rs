@@ -93,8 +93,8 @@ fn a_producer_continues_after_a_power_failure_lost_acknowledged_records() {
     });
 }
 
-/// A coordinator of Apache Kafka that has just taken over refuses every end of a transaction until all partitions know that of the one
-/// before.
+/// A new coordinator of Apache Kafka answers EndTxn with PRODUCER_FENCED until all partitions have the markers of the producer's previous
+/// transaction. The producer must then send EndTxn again.
 #[test]
 fn a_producer_goes_on_unless_another_one_has_replaced_it() {
     end_transactions_despite(ErrorCode::PRODUCER_FENCED);

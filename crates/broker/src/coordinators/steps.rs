@@ -81,7 +81,7 @@ impl<T> StepOutcome<T> {
     /// Returns the value when the records that it depends on are committed.
     ///
     /// # Errors
-    /// Those of [`PendingCommit::wait`].
+    /// NOT_COORDINATOR when the records are lost, COORDINATOR_NOT_AVAILABLE when they are not committed in time.
     pub async fn committed(self) -> Result<T, ErrorCode> {
         if let Some(commit) = self.commit {
             commit.wait().await?;

@@ -105,8 +105,8 @@ impl CleaningState {
         self.is_suspect.store(true, Relaxed);
     }
 
-    /// Returns whether the log was set aside for a new reason since the last call, or was suspected, so that all of it must be checked for
-    /// damage.
+    /// Returns whether the scrubber must check the whole log for damage, and clears that request. A compaction that fails for a new reason
+    /// makes the request, and so does [`CleaningState::suspect`].
     pub fn take_suspicion(&self) -> bool {
         self.is_suspect.swap(false, Relaxed)
     }

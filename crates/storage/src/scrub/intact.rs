@@ -37,8 +37,8 @@ impl<'a> IntactRecords<'a> {
         self.reader.log_start_offset()
     }
 
-    /// Calls `visit` with the records at `offsets` that have a key, as long as it returns `true`. Returns the offset from which no record
-    /// was visited.
+    /// Calls `visit` with each committed record at `offsets` that has a key, until `visit` returns `false`. Returns the offset at which a
+    /// later call can continue: the one after that last record, or the end of `offsets`.
     pub(super) fn visit_keys(
         &self,
         offsets: Range<Offset>,
