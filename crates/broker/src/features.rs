@@ -4,6 +4,7 @@
 
 use metadata::Image;
 use metadata::decide::SupportedFeature;
+use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
 use metadata::records::FeatureRange;
 
 /// The features that the broker serves (KIP-584), with their lowest and highest levels.
@@ -27,6 +28,9 @@ const ELIGIBLE_REPLICAS: SupportedFeature =
 /// Apache Kafka refuse one that doesn't claim the feature.
 const NAMED_VOTERS: SupportedFeature = SupportedFeature { name: "kraft.version", min_level: 0, max_level: 1 };
 
+/// What the broker can do beyond Apache Kafka's protocol.
+const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: SELF_HEALING };
+
 /// Returns the levels of each feature that the broker serves, with which it registers.
 pub fn ranges() -> Vec<FeatureRange> {
     let range = |feature: &SupportedFeature| FeatureRange {
@@ -34,7 +38,7 @@ pub fn ranges() -> Vec<FeatureRange> {
         min_supported_version: feature.min_level,
         max_supported_version: feature.max_level,
     };
-    SUPPORTED.iter().chain([&ELIGIBLE_REPLICAS, &NAMED_VOTERS]).map(range).collect()
+    SUPPORTED.iter().chain([&ELIGIBLE_REPLICAS, &NAMED_VOTERS, &EXTENSIONS]).map(range).collect()
 }
 
 /// Returns the names and levels of the features (KIP-584) that are in use in the cluster.

@@ -9,6 +9,13 @@ use crate::records::FeatureLevelRecord;
 pub const FOUNDING_FEATURES: &[(&str, i16)] =
     &[("metadata.version", 30), ("group.version", 1), ("transaction.version", 2)];
 
+/// The feature by which a broker of Ottla announces what it can do beyond Apache Kafka's protocol. It stands only in registrations and
+/// is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.
+pub const OTTLA_FEATURE: &str = "ottla.version";
+
+/// The level of [`OTTLA_FEATURE`] from which a broker takes part in quick failover and in the recovery of partitions.
+pub const SELF_HEALING: i16 = 1;
+
 /// Returns the records that set the levels of `features`. A new cluster begins its metadata log with those of
 /// [`FOUNDING_FEATURES`].
 pub fn founding_records(features: &[(&str, i16)]) -> Vec<Record> {

@@ -58,6 +58,12 @@ impl Broker {
         }
     }
 
+    /// Returns whether the broker takes part in quick failover and in the recovery of partitions. Brokers of Apache Kafka and of
+    /// earlier releases don't.
+    pub fn is_self_healing(&self) -> bool {
+        self.supports(crate::features::OTTLA_FEATURE, crate::features::SELF_HEALING)
+    }
+
     /// Returns whether a replica in the log directory with this id works, as far as is known.
     pub fn has_online_dir(&self, id: Uuid) -> bool {
         match id {
