@@ -1,8 +1,8 @@
 //! Chooses the brokers that get the replicas of partitions.
 //!
 //! Leaderships and replicas go to the brokers that have the fewest, so a new broker fills up first. The replicas of a partition
-//! go to as many racks as possible. Brokers that are equal take turns. Fenced brokers get replicas only if there are too few others,
-//! so that topics can be created while a broker is restarted.
+//! go to as many racks as possible. Brokers that are equal take turns. Brokers that are fenced or stopping get replicas only if there
+//! are too few others, so that topics can be created while a broker is restarted.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -18,7 +18,7 @@ pub(super) struct Placement<'a> {
     image: &'a Image,
     /// The brokers that are active and have a log directory for new partitions, sorted by id.
     active: Vec<Candidate<'a>>,
-    /// The fenced brokers with a log directory for new partitions, sorted by id.
+    /// The fenced or stopping brokers with a log directory for new partitions, sorted by id.
     fenced: Vec<Candidate<'a>>,
     /// The numbers of partitions by their first two replicas: the preferred leader, and the broker that leads if this one fails.
     successions: HashMap<(BrokerId, BrokerId), usize>,
@@ -36,11 +36,11 @@ struct Candidate<'a> {
 impl<'a> Placement<'a> {
     /// Counts the replicas that each broker has in `image`.
     pub(super) fn new(image: &'a Image) -> Placement<'a> {
-        let takers = image.brokers().filter(|broker| !broker.in_controlled_shutdown && broker.takes_partitions());
+        let takers = image.brokers().filter(|broker| broker.takes_partitions());
         let (mut active, mut fenced) = (Vec::new(), Vec::new());
         for broker in takers {
             let candidate = Candidate { id: broker.id, rack: broker.rack.as_deref(), leaders: 0, replicas: 0 };
-            if broker.fenced { fenced.push(candidate) } else { active.push(candidate) }
+            if broker.is_active() { active.push(candidate) } else { fenced.push(candidate) }
         }
         let mut placement = Placement { image, active, fenced, successions: HashMap::new() };
         // The only broker gets all replicas, whatever it has.

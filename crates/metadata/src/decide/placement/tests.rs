@@ -117,6 +117,17 @@ fn a_broker_that_stops_or_whose_directories_are_cordoned_gets_nothing() {
     assert_eq!(placed, vec![ids(&[2]); 4]);
 }
 
+/// A broker that has stopped in order stays marked as stopping until it registers again.
+#[test]
+fn a_stopped_broker_gets_the_replicas_for_which_no_other_is_left() {
+    let stopping = BrokerRegistrationChangeRecord { in_controlled_shutdown: 1, ..change_of(0) };
+    for image in [brokers(&[0, 1, 2], &[]), brokers(&[1, 2], &[0])] {
+        let image = after(&image, vec![stopping.clone().into()]);
+        let placed = Placement::new(&image).place(0..2, 3, TopicId::ZERO).unwrap();
+        assert_eq!(placed, [ids(&[1, 2, 0]), ids(&[2, 1, 0])]);
+    }
+}
+
 fn change_of(id: i32) -> BrokerRegistrationChangeRecord {
     let (broker_id, broker_epoch) = (BrokerId(id), i64::from(id) + 100);
     BrokerRegistrationChangeRecord { broker_id, broker_epoch, ..Default::default() }
