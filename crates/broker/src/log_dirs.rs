@@ -192,19 +192,20 @@ impl LogDirs {
         failed.map_or(Ok(location), Err)
     }
 
-    /// Returns the index of the log directory for the new log `name`; `None` when no directory takes it. `log_counts` has the
+    /// Returns the index of the log directory for the new log `name`; `None` when all have failed. `log_counts` has the
     /// number of logs in each directory.
     ///
     /// A directory that a client chose comes first, even a cordoned one. Otherwise it is the one with the fewest logs (as in
-    /// Kafka's `LogManager.nextLogDirs`) among those that work and are not cordoned. Full directories come last.
+    /// Kafka's `LogManager.nextLogDirs`) among those that work. Full directories come later, and cordoned ones last: the
+    /// controller has assigned the replica to this node, for example before its disk was replaced, so it needs a log.
     pub fn choose(&self, name: &str, log_counts: &[usize]) -> Option<usize> {
         let preferred = self.lock_preferred().take(name).filter(|index| !self.dirs[*index].failed());
         if preferred.is_some() {
             return preferred;
         }
         let cordoned = self.lock_cordoned();
-        let open = self.working().filter(|(index, _)| !cordoned.contains(index));
-        open.min_by_key(|&(index, dir)| (dir.is_full(), log_counts[index], index)).map(|(index, _)| index)
+        let rank = |index: usize, dir: &LogDir| (cordoned.contains(&index), dir.is_full(), log_counts[index], index);
+        self.working().min_by_key(|&(index, dir)| rank(index, dir)).map(|(index, _)| index)
     }
 
     /// Applies a new value of `cordoned.log.dirs`: exactly the log directories that `entries` name get no new logs.

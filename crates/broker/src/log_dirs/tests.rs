@@ -75,7 +75,7 @@ fn a_preferred_directory_counts_once_and_only_while_it_works() {
 }
 
 #[test]
-fn a_cordoned_directory_gets_only_new_logs_that_prefer_it() {
+fn a_cordoned_directory_gets_only_new_logs_that_prefer_it_or_have_no_other() {
     let dirs = three(&SimDisk::new());
     dirs.cordon(&["/a".to_owned(), "/b".to_owned()]);
     assert_eq!(dirs.choose("t-0", &[0, 0, 9]), Some(2));
@@ -85,7 +85,7 @@ fn a_cordoned_directory_gets_only_new_logs_that_prefer_it() {
     assert_eq!(dirs.choose("t-0", &[0, 0, 9]), Some(1));
     dirs.cordon(&["*".to_owned()]);
     assert_eq!(dirs.check_new_logs(), Err(NoDirForNewLogs::Cordoned));
-    assert_eq!(dirs.choose("t-0", &[0, 0, 9]), None);
+    assert_eq!(dirs.choose("t-0", &[5, 0, 9]), Some(1));
     dirs.cordon(&[]);
     assert_eq!(dirs.choose("t-0", &[0, 0, 9]), Some(0));
 }
@@ -109,7 +109,7 @@ fn new_logs_are_refused_when_only_cordoned_directories_have_room() {
     dirs.cordon(&["/b".to_owned(), "/c".to_owned()]);
     assert_eq!((dirs.check_new_logs(), dirs.choose("t-0", &[9, 0, 0])), (Ok(()), Some(0)));
     fail(&roomy, &dirs.all()[0]);
-    assert_eq!((dirs.check_new_logs(), dirs.choose("t-0", &[9, 0, 0])), (Err(NoDirForNewLogs::Cordoned), None));
+    assert_eq!((dirs.check_new_logs(), dirs.choose("t-0", &[9, 0, 0])), (Err(NoDirForNewLogs::Cordoned), Some(1)));
     dirs.cordon(&["/b".to_owned()]);
     full.set_capacity(1 << 30);
     assert_eq!(dirs.check_new_logs(), Err(NoDirForNewLogs::Full), "the directory with room is cordoned");
