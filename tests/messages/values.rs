@@ -184,11 +184,6 @@ structs! {
     DeleteTopicsResponse<'static> { throttle_time_ms, responses }
     DeletableTopicResult<'static> { name >= 6, topic_id, error_code, error_message }
 
-    DescribeClusterRequest { include_cluster_authorized_operations, endpoint_type, include_fenced_brokers }
-    DescribeClusterResponse<'static> {
-        throttle_time_ms, error_code, error_message, endpoint_type, cluster_id, controller_id, brokers,
-        cluster_authorized_operations,
-    }
     DescribeClusterBroker<'static> { broker_id, host, port, rack, is_fenced }
 
     DescribeConfigsRequest<'static> { resources, include_synonyms, include_documentation }
@@ -292,4 +287,33 @@ structs! {
     BatchIndexAndErrorMessage<'static> { batch_index, batch_index_error_message }
     LeaderIdAndEpoch { leader_id, leader_epoch }
     NodeEndpoint<'static> { node_id, host, port, rack }
+}
+
+/// Generates a request without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+impl Generate for DescribeClusterRequest {
+    fn generate(random: &mut Random, version: i16) -> Self {
+        Self {
+            include_cluster_authorized_operations: Generate::generate(random, version),
+            endpoint_type: Generate::generate(random, version),
+            include_fenced_brokers: Generate::generate(random, version),
+            ..Self::default()
+        }
+    }
+}
+
+/// Generates a response without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+impl Generate for DescribeClusterResponse<'static> {
+    fn generate(random: &mut Random, version: i16) -> Self {
+        Self {
+            throttle_time_ms: Generate::generate(random, version),
+            error_code: Generate::generate(random, version),
+            error_message: Generate::generate(random, version),
+            endpoint_type: Generate::generate(random, version),
+            cluster_id: Generate::generate(random, version),
+            controller_id: Generate::generate(random, version),
+            brokers: Generate::generate(random, version),
+            cluster_authorized_operations: Generate::generate(random, version),
+            ..Self::default()
+        }
+    }
 }

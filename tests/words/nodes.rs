@@ -35,7 +35,12 @@ impl ThreeNodes {
     /// path of the settings that they share. Returns `None` if the tests are to use a broker that already runs.
     pub fn start_ottla(&self, common: &str) -> Option<Vec<Broker>> {
         let start = |own: Vec<String>| {
-            let own = own.iter().flat_map(|setting| ["--set", setting]);
+            // Kafka gives no topic a `min.insync.replicas` of its own.
+            let own = own
+                .iter()
+                .map(String::as_str)
+                .chain(["ottla.auto.min.insync.replicas=false"])
+                .flat_map(|setting| ["--set", setting]);
             Broker::own(&["--config", common].into_iter().chain(own).collect::<Vec<_>>())
         };
         thread::scope(|scope| {

@@ -7,6 +7,7 @@ mod data;
 mod encryption;
 mod finding;
 mod network;
+mod overridden;
 mod strays;
 mod system;
 
@@ -29,6 +30,7 @@ pub fn examine(options: &Options) -> Vec<Finding> {
             findings.push(Finding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));
             findings
                 .extend(warnings.into_iter().map(|text| Finding::warn("config", text, "remove or correct the key")));
+            findings.extend(overridden::examine(&disk, &config));
             let is_running = data::examine(&disk, &config, options.replaces_kafka, &mut findings);
             findings.extend(strays::examine(&disk, &config));
             network::examine(&config, options.metrics.as_deref(), is_running, &mut findings);

@@ -1,11 +1,62 @@
 //! Topics that Apache Kafka calls internal: only the broker writes to them.
 
+use config::Config;
 use record::Uuid;
 
 /// The id of the topic `__cluster_metadata`, which no record of the metadata creates.
 pub const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
+const OFFSETS: &str = "__consumer_offsets";
+const TRANSACTIONS: &str = "__transaction_state";
+
 /// Returns whether only the broker may write to `topic`, such as `__consumer_offsets`.
 pub fn is_internal(topic: &str) -> bool {
-    matches!(topic, "__consumer_offsets" | "__transaction_state" | "__share_group_state")
+    matches!(topic, OFFSETS | TRANSACTIONS | "__share_group_state")
+}
+
+/// An internal topic that the brokers create when a client first needs it, and that gets more replicas as brokers
+/// join. It has the configs that Apache Kafka gives it.
+pub struct InternalTopic {
+    /// The name of the topic.
+    pub name: &'static str,
+    /// The number of partitions.
+    pub partitions: i32,
+    /// The number of replicas that each partition has once the cluster has as many brokers.
+    pub replication_factor: i16,
+    /// The size of a segment in bytes, as the operator has set it.
+    pub segment_bytes: i32,
+    /// The configs of the topic beside `cleanup.policy` and `segment.bytes`.
+    pub configs: Vec<(&'static str, String)>,
+}
+
+impl InternalTopic {
+    /// Returns all internal topics that a node with these settings uses.
+    pub fn all(config: &Config) -> [InternalTopic; 2] {
+        let (groups, transactions) = (&config.groups, &config.transactions);
+        [
+            InternalTopic {
+                name: OFFSETS,
+                partitions: groups.partitions,
+                replication_factor: groups.replication_factor,
+                segment_bytes: groups.segment_bytes,
+                configs: vec![("compression.type", "producer".to_owned())],
+            },
+            InternalTopic {
+                name: TRANSACTIONS,
+                partitions: transactions.partitions,
+                replication_factor: transactions.replication_factor,
+                segment_bytes: transactions.segment_bytes,
+                configs: vec![
+                    ("compression.type", "uncompressed".to_owned()),
+                    ("min.insync.replicas", transactions.min_insync_replicas.to_string()),
+                    ("unclean.leader.election.enable", "false".to_owned()),
+                ],
+            },
+        ]
+    }
+
+    /// Returns the internal topic with this name; `None` if the node doesn't use one.
+    pub fn named(name: &str, config: &Config) -> Option<InternalTopic> {
+        InternalTopic::all(config).into_iter().find(|topic| topic.name == name)
+    }
 }

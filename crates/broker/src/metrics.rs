@@ -7,6 +7,7 @@ pub mod denials;
 pub mod followers;
 pub mod groups;
 mod histogram;
+mod quorum;
 pub mod replicas;
 pub mod requests;
 pub mod residency;

@@ -3,6 +3,7 @@
 use metadata::decide::{CreateTopics, NewTopic};
 
 use crate::control::ControlError;
+use crate::default_replicas::{decided_elsewhere, decided_here};
 use crate::errors::{KafkaError, refusal_error};
 use crate::node::Node;
 
@@ -18,18 +19,21 @@ pub struct FailedTopic {
 pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<FailedTopic> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let creation = CreateTopics { topics, ..node.topic_creation(false) };
-    let error = match node.control.create_topics(creation.clone()).await {
+    let here = decided_here(creation.clone(), &node.config, node.view().image());
+    let error = match node.control.create_topics(here).await {
         Ok(results) => {
             let failed = |(name, refusal)| FailedTopic { name, error: refusal_error(&refusal) };
             return results.into_iter().filter_map(|one| Some((one.name, one.result.err()?))).map(failed).collect();
         }
-        Err(ControlError::NotController) => match node.peers.create_topics(&creation).await {
-            Ok(results) => {
-                let failed = results.into_iter().filter(|(_, error)| !error.code.is_none());
-                return failed.map(|(name, error)| FailedTopic { name, error }).collect();
+        Err(ControlError::NotController) => {
+            match node.peers.create_topics(&decided_elsewhere(creation, &node.config)).await {
+                Ok(results) => {
+                    let failed = results.into_iter().filter(|(_, error)| !error.code.is_none());
+                    return failed.map(|(name, error)| FailedTopic { name, error }).collect();
+                }
+                Err(code) => code.into(),
             }
-            Err(code) => code.into(),
-        },
+        }
         Err(error) => KafkaError::new(error.code(), error.to_string()),
     };
     names.into_iter().map(|name| FailedTopic { name, error: error.clone() }).collect()

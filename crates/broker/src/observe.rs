@@ -71,6 +71,15 @@ impl Serving {
         self.peers.has_lost_session(now)
             || self.published.load().image().broker(self.broker).is_some_and(|broker| broker.fenced)
     }
+
+    /// Returns whether all replicas of this broker are offline while clients can go to other brokers. The only broker
+    /// stays ready, because operators need it to delete the topics.
+    fn has_only_offline_replicas(&self) -> bool {
+        let view = self.published.load();
+        view.image().brokers().nth(1).is_some()
+            && view.topics().all(|topic| topic.open_partitions().next().is_none())
+            && view.offline_replicas() > 0
+    }
 }
 
 /// Returns the HTTP handler for `/metrics`, `/health` and `/ready`.
@@ -119,6 +128,7 @@ impl Observed {
             transactions: serving.and_then(|serving| serving.transactions.as_deref()),
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
+            quorum: serving.map(|serving| serving.peers.quorum_health(self.metrics.clock.monotonic())),
             view: &view,
             partitions_max: self.partitions_max,
         };
@@ -181,6 +191,9 @@ impl Observed {
         } else if self.serving.get().is_none() {
             let recovery = self.metrics.recovery();
             reasons.push(format!("starting: {} of {} logs are open", recovery.logs_done, recovery.logs));
+        }
+        if self.serving.get().is_some_and(Serving::has_only_offline_replicas) {
+            reasons.push("all replicas of this node are offline: see the broker's log for the reason".to_owned());
         }
         if self.dirs.get().is_some_and(|dirs| dirs.have_failed()) {
             reasons.push(

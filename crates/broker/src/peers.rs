@@ -13,6 +13,7 @@
 //! | `peers/replica_dirs.rs`, `peers/reporting.rs` | the log directories of replicas: which ones the controllers must know, and the reports |
 //! | `peers/in_sync.rs`, `peers/altering.rs` | the in-sync sets of partitions that this node leads: when to request a change, and how |
 //! | `peers/leaving.rs` | leaves the cluster in order when the node stops |
+//! | `peers/contact.rs` | the time since this node has heard from a working quorum |
 //! | `peers/own_address.rs` | tells the quorum the addresses of this node |
 //!
 //! All of it runs on the thread `peers`. A single node has no such thread.
@@ -20,6 +21,7 @@
 mod addresses;
 pub mod altering;
 mod cluster_error;
+mod contact;
 mod follower;
 mod forwarded_configs;
 mod forwarding;
@@ -50,6 +52,8 @@ use tokio::sync::{oneshot, watch};
 
 use crate::control::{Control, QuorumState};
 pub use cluster_error::ClusterError;
+use contact::Contact;
+pub use contact::QuorumHealth;
 pub use follower::Follower;
 pub use forwarding::ForwardedClient;
 pub use in_sync::LedPartitions;
@@ -105,6 +109,8 @@ struct Shared {
     controllers_apis: watch::Sender<Vec<ApiVersion>>,
     /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat is accepted.
     fenced_from: AtomicU64,
+    /// The times at which this node has heard from the quorum.
+    contact: Mutex<Contact>,
     stopping: watch::Sender<bool>,
     thread: Mutex<Option<PeersThread>>,
     running: OnceLock<Running>,
@@ -177,6 +183,7 @@ impl Peers {
             cluster_error: watch::Sender::new(None),
             controllers_apis: watch::Sender::new(Vec::new()),
             fenced_from: AtomicU64::new(u64::MAX),
+            contact: Mutex::default(),
             stopping: watch::Sender::new(false),
             thread: Mutex::default(),
             running: OnceLock::new(),

@@ -1,14 +1,14 @@
 //! Starts a node: reads the configuration, locks and identifies the data directories, opens the logs, and only then serves
 //! clients.
 
-mod address;
+pub(crate) mod address;
 mod asking;
-mod beginning;
+pub(crate) mod beginning;
 mod coordinators;
 pub(crate) mod directories;
 pub(crate) mod door;
 mod error;
-mod founding;
+pub(crate) mod founding;
 pub(crate) mod identity;
 mod invited;
 pub(crate) mod joining;
@@ -19,8 +19,8 @@ pub(crate) mod replacing;
 mod replication;
 mod returning;
 mod security;
-mod source;
-mod threads;
+pub(crate) mod source;
+pub(crate) mod threads;
 mod waiting;
 
 use std::io;
@@ -174,6 +174,7 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
     open_doors::warn(&node.config, &Guard::all(&node.config, &addresses, &protected));
     node.authentication.warn(node.published.load().image());
+    crate::node_status::warn_of_overridden(&node);
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,
@@ -461,7 +462,7 @@ fn open_pool(name: &'static str) -> Result<Arc<Pool>, StartError> {
     Pool::new(name, 2).map(Arc::new).map_err(StartError::Threads)
 }
 
-fn registration(
+pub(crate) fn registration(
     config: &Config,
     addresses: &[SocketAddr],
     cluster_id: Uuid,

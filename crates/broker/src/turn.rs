@@ -13,6 +13,7 @@ use std::time::Duration;
 use access::Principal;
 use net::{CloseReason, ConnectionLimits, Frames, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
 use record::Timestamp;
+use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, DecodeError, Reader, RequestHeader};
 
@@ -312,8 +313,14 @@ fn forward(call: &Call<'_>, frame: &[u8]) -> Handled {
 /// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that begins each
 /// connection.
 fn is_served_early(frame: &[u8]) -> bool {
-    let Ok((header, _)) = wire::decode_request_header(frame) else { return true };
+    let Ok((header, body)) = wire::decode_request_header(frame) else { return true };
+    // Operators ask why a node waits.
+    let wants_status = || {
+        let request = wire::decode_request::<DescribeClusterRequest>(body, header.api_version);
+        request.is_ok_and(|request| request.include_status)
+    };
     header.api_key == ApiKey::API_VERSIONS.0
+        || header.api_key == ApiKey::DESCRIBE_CLUSTER.0 && api::find(&header).is_some() && wants_status()
         || header.api_key == ApiKey::FETCH.0
             && header.client_id.is_some_and(|id| id.to_str().starts_with("ottla-node-"))
         || api::find(&header).is_some_and(|api| api.is_for_nodes)

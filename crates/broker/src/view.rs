@@ -106,6 +106,12 @@ impl View {
         self.by_id.values()
     }
 
+    /// Returns the number of replicas on this node whose logs could not be opened.
+    pub fn offline_replicas(&self) -> usize {
+        let partitions = self.topics().flat_map(|topic| &topic.partitions);
+        partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
+    }
+
     /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have changed;
     /// topics that `image` lacks are left out.
     pub fn next(&self, image: Arc<Image>, opened: Vec<HostedTopic>) -> View {

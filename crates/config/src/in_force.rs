@@ -77,6 +77,15 @@ pub fn scrub_interval(at_startup: Duration, image: &Image, broker: BrokerId) -> 
     with_stored(config, image, broker, &[SCRUB_INTERVAL]).scrub_interval
 }
 
+/// Returns the value of the boolean key `name` that applies now to the node with the settings `config`; `None` if
+/// nobody has set the key.
+pub fn flag(config: &Config, image: &Image, name: &str) -> Option<bool> {
+    let own = image.broker_configs(config.node_id).and_then(|configs| configs.value(name));
+    let stored = own.or_else(|| image.default_broker_configs().value(name));
+    let value = stored.or_else(|| config.originals.get(name).map(String::as_str))?;
+    Some(value.trim().eq_ignore_ascii_case("true"))
+}
+
 /// Returns `config` changed by the stored configs `names` of all brokers, and then by those of `broker`.
 fn with_stored(mut config: Config, image: &Image, broker: BrokerId, names: &[&str]) -> Config {
     let own = image.broker_configs(broker).map(|configs| &**configs);

@@ -97,7 +97,7 @@ error_codes! {
     2 CORRUPT_MESSAGE retriable => "The message has a wrong checksum, a wrong size, no key on a compacted topic, or is corrupt otherwise.";
     3 UNKNOWN_TOPIC_OR_PARTITION retriable => "This server does not host this topic-partition.";
     4 INVALID_FETCH_SIZE => "The fetch size is invalid.";
-    5 LEADER_NOT_AVAILABLE retriable => "The partition has no leader at present; an election is under way.";
+    5 LEADER_NOT_AVAILABLE retriable => "The partition has no leader at present.";
     6 NOT_LEADER_OR_FOLLOWER retriable => "This broker is not the leader, or not a replica, of the partition.";
     7 REQUEST_TIMED_OUT retriable => "The request timed out.";
     8 BROKER_NOT_AVAILABLE => "The broker is not available.";

@@ -14,6 +14,7 @@ use wire::messages::create_topics::{
 };
 
 use crate::call::{Call, Handled, Responder};
+use crate::default_replicas;
 use crate::errors::{KafkaError, refusal_error};
 use crate::node::Node;
 use crate::rights::Rights;
@@ -42,6 +43,7 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
         }
     }
     let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
+    let creation = default_replicas::decided_here(creation, &call.node.config, call.view.image());
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     Handled::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();

@@ -1,5 +1,5 @@
 //! DescribeCluster (key 60), versions 0-2: the cluster's id and its brokers or controllers. v1 endpoint type (KIP-919), v2 fenced
-//! brokers (KIP-1073).
+//! brokers (KIP-1073). Ottla adds the status of the responding node as a tagged field.
 
 use std::borrow::Cow;
 
@@ -12,6 +12,7 @@ use wire::{Array, ErrorCode};
 use crate::audience::Audience;
 use crate::call::{Call, Handled};
 use crate::listener_view::ListenerView;
+use crate::node_status;
 
 /// The `endpoint_type` in DescribeCluster requests and responses that stands for brokers.
 const BROKERS: i8 = 1;
@@ -38,7 +39,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         call.respond(outbox, &DescribeClusterResponse { error_code, error_message, ..Default::default() });
         return Handled::Done;
     }
-    let cluster_id = call.view.image().cluster_id().to_string();
+    let cluster_id = call.node.cluster_id.to_string();
     let response = DescribeClusterResponse {
         endpoint_type: served,
         cluster_id: &cluster_id,
@@ -65,8 +66,29 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         is_fenced: broker.fenced,
     });
     let (controller_id, brokers) = (cluster.controller().0, brokers.collect());
-    call.respond(outbox, &DescribeClusterResponse { controller_id, brokers, ..response });
+    respond_with_status(call, &request, DescribeClusterResponse { controller_id, brokers, ..response }, outbox);
     Handled::Done
+}
+
+/// Sends `response`, with the status of this node if the client has requested it and may describe the quorum.
+fn respond_with_status(
+    call: &Call<'_>,
+    request: &DescribeClusterRequest,
+    response: DescribeClusterResponse<'_>,
+    outbox: &mut Outbox,
+) {
+    let (node, may) = (call.node, |operation| call.rights().may(operation, Resource::CLUSTER));
+    if !request.include_status || !may(Operation::Describe) {
+        call.respond(outbox, &response);
+        return;
+    }
+    let health = node.peers.quorum_health(node.clock.monotonic());
+    let overridden = match may(Operation::DescribeConfigs) {
+        true => config::overridden(&node.config, call.view.image()),
+        false => Vec::new(),
+    };
+    let status = node_status::status(node, call.view, &health, &overridden);
+    call.respond(outbox, &DescribeClusterResponse { status, ..response });
 }
 
 /// Returns the voters of the quorum, each with its address at the listener with this name, or with its first address.

@@ -15,7 +15,7 @@ use wire::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, Find
 
 use crate::call::{Call, Handled, Responder};
 use crate::coordinators::OFFSETS_TOPIC;
-use crate::internal_topic_creation::{create_offsets_topic, create_transactions_topic};
+use crate::internal_topic_creation::create_internal_topic;
 use crate::listener_view::ListenerView;
 use crate::node::Node;
 use crate::rights::Rights;
@@ -43,11 +43,7 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
     }
     let node = Arc::clone(call.node);
     Handled::later(async move {
-        if query.is_for_transactions {
-            create_transactions_topic(&node).await
-        } else {
-            create_offsets_topic(&node).await
-        }
+        create_internal_topic(&node, query.topic()).await;
         move |outbox: &mut Outbox| query.find(&node, &node.view(), outbox)
     })
 }

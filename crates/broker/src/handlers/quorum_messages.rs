@@ -36,7 +36,10 @@ fn refusal(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(Erro
 fn receive(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(ErrorCode, String)> {
     for message in request.messages.iter() {
         match quorum::Message::decode(message) {
-            Ok(message) => call.node.control.receive(message),
+            Ok(message) => {
+                call.node.peers.heard_from(message.from().node, call.node.clock.monotonic());
+                call.node.control.receive(message);
+            }
             Err(error) => return Some((ErrorCode::INVALID_REQUEST, error.to_string())),
         }
     }

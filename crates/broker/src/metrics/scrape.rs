@@ -19,13 +19,14 @@ use super::histogram::Snapshot;
 use super::replicas;
 use super::requests::ApiCounters;
 use super::text::{Kind, Text};
-use super::transactions;
+use super::{quorum, transactions};
 use crate::api::TABLE;
 use crate::authentication::SaslListener;
 use crate::coordinators::Coordinators;
 use crate::encryption::EncryptedListener;
 use crate::log_dirs::absolute;
 use crate::partition::Partition;
+use crate::peers::QuorumHealth;
 use crate::transactions::TransactionCoordinators;
 use crate::view::{HostedPartition, HostedTopic, View};
 use Kind::{Counter, Gauge};
@@ -51,6 +52,8 @@ pub struct ScrapeSources<'s> {
     pub encrypted: &'s [Arc<EncryptedListener>],
     /// The listeners with SASL, whose logins are counted.
     pub logins: &'s [Arc<SaslListener>],
+    /// The state of the metadata quorum; `None` until the node serves clients.
+    pub quorum: Option<QuorumHealth>,
     /// The latest view of the cluster: the topics and their open partitions.
     pub view: &'s View,
     /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions, only topics
@@ -62,6 +65,7 @@ pub struct ScrapeSources<'s> {
 pub fn text(metrics: &Metrics, of: &ScrapeSources<'_>) -> String {
     let mut text = Text::default();
     node(&mut text, of);
+    of.quorum.iter().for_each(|health| quorum::write(&mut text, health, of.view.image()));
     process(&mut text);
     disk(&mut text, metrics, of);
     loops(&mut text, of.loops);

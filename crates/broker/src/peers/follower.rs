@@ -286,6 +286,7 @@ impl FollowerTask {
                 tracing::info!("an active controller responds again");
             }
             silence.since = now;
+            self.peers.heard_from_active(now);
             self.peers.note_controllers_apis(connection.map_or(&[][..], Connection::versions));
         } else if now >= silence.since + SILENCE_MAX && !std::mem::replace(&mut silence.is_reported, true) {
             tracing::warn!(reason = silence.reason, "no active controller responds; the node keeps trying");

@@ -16,7 +16,7 @@ use super::beginning::{Beginning, open_quorum};
 use super::directories::Directories;
 use super::error::StartError;
 use super::identity;
-use crate::coordinators::OFFSETS_TOPIC;
+use crate::internal_topics::InternalTopic;
 use crate::peers::ClusterError;
 
 /// The source of the cluster metadata on this node.
@@ -88,6 +88,7 @@ pub fn open(
 
 fn controller_options(config: &Config) -> controller::Options {
     let (topics, replication) = (&config.topic_defaults, &config.replication);
+    let raised = |topic: InternalTopic| (topic.name.into(), usize::try_from(topic.replication_factor).unwrap_or(0));
     controller::Options {
         session_timeout: config.cluster.times.session_timeout,
         replicas: ReplicaDefaults {
@@ -97,7 +98,7 @@ fn controller_options(config: &Config) -> controller::Options {
         },
         upkeep: UpkeepOptions {
             balance_interval: replication.balances_leaders.then_some(replication.balance_interval),
-            raised: vec![(OFFSETS_TOPIC.into(), usize::try_from(config.groups.replication_factor).unwrap_or(0))],
+            raised: InternalTopic::all(config).map(raised).into(),
         },
     }
 }

@@ -1,6 +1,8 @@
 //! Lists the configuration keys that only Ottla has. Their names begin with `ottla.`, so that no later key of Kafka has the same one.
 
-use crate::key::{Key, Scope, long, text};
+use metadata::decide::AlterConfigs;
+
+use crate::key::{Key, Scope, flag, long, text};
 use crate::parse::{millis, number, put};
 use crate::settings::Config;
 
@@ -34,6 +36,11 @@ pub const KEYS: &[Key<Config>] = &[
             "The topic with the audit log, to which all nodes write. If it doesn't exist, they create it with the \
              defaults for new topics. Empty: there is none.",
         ),
+    // `in_force::flag` reads the value.
+    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(Scope::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+        "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
+         that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
+    ),
     long(SCRUB_INTERVAL)
         .default("1209600000")
         .at_least(0)

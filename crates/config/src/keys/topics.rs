@@ -20,7 +20,10 @@ pub const KEYS: &[Key<Config>] = &[
     int("default.replication.factor")
         .default("1")
         .obeyed(|c: &mut Config, v| put(&mut c.default_replication_factor, bounded(v, 1, 32_767)))
-        .doc("The number of replicas of a topic that is created with -1. The cluster needs as many brokers."),
+        .doc(
+            "The number of replicas of a topic that is created with -1. The cluster needs as many brokers. Without this \
+             key, a topic gets as many replicas as there are brokers, up to three.",
+        ),
     flag("delete.topic.enable")
         .default("true")
         .obeyed(|c: &mut Config, v| put(&mut c.delete_topics, boolean(v)))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::decision::Decision;
 use super::eligible_leaders;
+use super::partition_change::MIN_IN_SYNC;
 use crate::records::ConfigRecord;
 use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name};
 
@@ -30,6 +31,12 @@ pub struct AlterConfigs {
     pub validate_only: bool,
     /// The rules by which the controller checks keys and values of configs.
     pub rules: Arc<dyn ConfigRules>,
+}
+
+impl AlterConfigs {
+    /// The broker config that lets new topics with three replicas get `min.insync.replicas=2`. A request that sets
+    /// `min.insync.replicas=1` for all brokers also sets this config to `false`.
+    pub const AUTO_MIN_IN_SYNC: &str = "ottla.auto.min.insync.replicas";
 }
 
 /// The changes of one resource's configs.
@@ -177,10 +184,20 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceChanges) -> Resu
     }
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;
+    if chooses_one_in_sync(&wanted.resource, &next) {
+        next.entry(AlterConfigs::AUTO_MIN_IN_SYNC).or_default().get_or_insert_with(|| "false".to_owned());
+    }
     let changed = next.into_iter().filter(|(key, value)| current.value(key) != value.as_deref());
     let changes: Vec<Record> = changed.map(|(key, value)| record(&wanted.resource, key, value)).collect();
     eligible_leaders::check_configs(image, &wanted.resource, &changes)?;
     Ok(changes)
+}
+
+/// Returns whether the changes `next` set `min.insync.replicas=1` for all brokers. The value alone doesn't show that an
+/// operator wants it, because the controller stores the same one when the second broker joins.
+fn chooses_one_in_sync(resource: &ConfigResource, next: &BTreeMap<&str, Option<String>>) -> bool {
+    let value = next.get(MIN_IN_SYNC).and_then(Option::as_deref);
+    *resource == ConfigResource::DefaultBroker && value.is_some_and(|value| value.trim().parse() == Ok(1))
 }
 
 /// Refuses a config value that is longer than [`CONFIG_BYTES_MAX`]. Lists grow with each APPEND, and a longer value would fit in

@@ -18,6 +18,9 @@ pub struct DescribeClusterRequest {
     /// `true` if the response shall contain fenced brokers too.
     #[kafka(versions = 2..)]
     pub include_fenced_brokers: bool,
+    /// `true` if the response shall contain [`DescribeClusterResponse::status`], an extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub include_status: bool,
 }
 
 /// The id and the nodes of the cluster.
@@ -43,6 +46,9 @@ pub struct DescribeClusterResponse<'a> {
     /// The operations that the client may do with the cluster, one bit for each `AclOperation`; `i32::MIN` if not requested.
     #[kafka(default = i32::MIN)]
     pub cluster_authorized_operations: i32,
+    /// The status of the responding node, an extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub status: NodeStatus<'a>,
 }
 
 /// A broker or controller of the cluster, with its address.
@@ -59,4 +65,53 @@ pub struct DescribeClusterBroker<'a> {
     /// `true` if the broker is fenced, which means registered but not in service.
     #[kafka(versions = 2..)]
     pub is_fenced: bool,
+}
+
+/// The status of a node, as the node itself knows it.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct NodeStatus<'a> {
+    /// The id of the node; -1 if the response has no status, as those of other brokers.
+    #[kafka(default = -1)]
+    pub node_id: i32,
+    /// `true` until the node has opened its logs. Its other responses wait for that, and it knows no brokers yet.
+    pub is_starting: bool,
+    /// The node id of the active controller; -1 unless the node is in contact with one.
+    #[kafka(default = -1)]
+    pub active_controller_id: i32,
+    /// The time since the node was in contact with an active controller, or since its start, in milliseconds.
+    pub metadata_age_ms: i64,
+    /// The voters of the metadata quorum; empty if the controllers are those of Apache Kafka.
+    pub voters: Array<'a, StatusVoter<'a>>,
+    /// The ids of the brokers that get no new partitions.
+    pub cordoned_brokers: Array<'a, i32>,
+    /// The number of replicas on the node whose logs could not be opened.
+    pub offline_replicas: i32,
+    /// The settings of the node's start that are not in force; empty if the client may not describe configs.
+    pub overridden_settings: Array<'a, OverriddenSetting<'a>>,
+}
+
+/// A voter of the metadata quorum.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StatusVoter<'a> {
+    /// The id of the voter's node.
+    pub node_id: i32,
+    /// The host name or IP address under which other nodes reach the voter.
+    pub host: &'a str,
+    /// The TCP port on which the voter accepts other nodes.
+    pub port: u16,
+    /// `true` if the responding node has the active controller, and the voter doesn't answer it.
+    pub is_silent: bool,
+}
+
+/// A setting of a node's start for which the cluster has stored another value.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct OverriddenSetting<'a> {
+    /// The key, as the operator wrote it.
+    pub key: &'a str,
+    /// The value that the node was started with.
+    pub value: &'a str,
+    /// The stored config that applies instead, as `KEY=VALUE`.
+    pub in_force: &'a str,
+    /// The command that puts `value` in force.
+    pub command: &'a str,
 }

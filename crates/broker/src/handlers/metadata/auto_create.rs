@@ -7,13 +7,11 @@ use wire::ErrorCode;
 
 use super::response::{CreationFailure, MetadataQuery};
 use crate::call::{Call, Handled};
-use crate::coordinators::OFFSETS_TOPIC;
 use crate::errors::KafkaError;
-use crate::internal_topic_creation::{create_offsets_topic, create_transactions_topic};
+use crate::internal_topic_creation::create_internal_topic;
 use crate::internal_topics::is_internal;
 use crate::needed_topics;
 use crate::node::Node;
-use crate::transactions::TRANSACTIONS_TOPIC;
 
 /// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics by itself.
 pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
@@ -46,11 +44,7 @@ async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
     let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(|name| is_internal(name));
     let mut failures = Vec::new();
     for name in internal {
-        if name == OFFSETS_TOPIC {
-            create_offsets_topic(node).await;
-        } else if name == TRANSACTIONS_TOPIC {
-            create_transactions_topic(node).await;
-        } else {
+        if !create_internal_topic(node, &name).await {
             // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and rejects
             // writes of clients with this error. The error for a missing topic would make clients retry until they give up.
             failures.push(CreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
