@@ -127,7 +127,7 @@ impl Cleaner {
 
     /// Compacts the dirtiest log that is not in `postponed`. Adds the log to `postponed` if it can't be compacted now. Returns `false`
     /// if no log needs a compaction.
-    fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
+    pub fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
         let now = Timestamp(self.clock.now_ms());
         let Some((partition, part)) = self.dirtiest(now, postponed) else { return false };
         if !partition.cleaning().claim(partition.reader(), self.clock.monotonic()) {

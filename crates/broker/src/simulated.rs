@@ -5,11 +5,15 @@
 //!
 //! | file | purpose |
 //! |---|---|
+//! | `simulated/starting.rs` | founds or joins a cluster, and opens the controller |
+//! | `simulated/writing.rs` | batches of producers, markers of transactions, compactions |
 //! | `simulated/leading.rs` | fetches of followers, which wait for records |
 //! | `simulated/following.rs` | copies partitions from their leaders |
 
 mod following;
 mod leading;
+mod starting;
+mod writing;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -18,11 +22,11 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use config::{Replication, TopicConfig};
-use host::{Clock, Disk, Pool};
+use host::{Clock, Disk, Pool, Rng};
 use metadata::decide::{AlterPartitions, AlteredPartition};
 use metadata::{Image, Refusal, Topic};
-use record::{BrokerId, Offset, Timestamp, Uuid};
-use storage::{AppendOutcome, Log, LogConfig, Outcomes};
+use record::{BrokerId, Uuid};
+use storage::{Log, LogConfig};
 use wire::messages::fetch::FetchRequest;
 
 use crate::control::Trash;
@@ -31,15 +35,19 @@ use crate::followers::{Copier, Followed};
 use crate::metrics::Metrics;
 use crate::partition::alterations::AlterationQueue;
 use crate::partition::flushing::FlushQueue;
-use crate::partition::{AckPoint, Retired, TopicSettings};
+use crate::partition::{Retired, TopicSettings};
 use crate::peers::altering::{self, Outcomes as Alterations, Wanted};
 use crate::view::{HostedPartition, HostedTopic, View};
 
 pub use crate::followers::PartitionKey;
 pub use crate::partition::Partition;
+pub use crate::start::founding::{Membership, NO_ANSWER, Named, NodeState, Starting, Step};
+pub use crate::start::joining::JoinError;
 use following::Leaders;
 use leading::Sessions;
 pub use leading::{LeaderAnswer, ParkedFetch};
+pub use starting::{Admissions, JoinRequest, StartedNode, StartingNode};
+pub use writing::Appended;
 
 /// The replicas on one simulated broker.
 pub struct Replicas {
@@ -55,14 +63,6 @@ pub struct Replicas {
     next_look: Duration,
     leaders: Leaders,
     sessions: Sessions,
-}
-
-/// A record that was appended, and is not acknowledged yet.
-pub struct Appended {
-    /// The offset of the record.
-    pub offset: Offset,
-    partition: Arc<Partition>,
-    point: AckPoint,
 }
 
 /// The shortest time between two searches for followers that have fallen behind.
@@ -89,7 +89,7 @@ impl Replicas {
     }
 
     /// Applies newer cluster metadata. `settings` returns the settings of a topic, and `open` the log of a partition that this broker
-    /// doesn't have yet. Returns the logs of the partitions that are deleted.
+    /// doesn't have yet. Returns the logs of the partitions that are deleted, or have moved to other brokers.
     ///
     /// # Errors
     /// Those of `open`, after which the broker must not go on.
@@ -111,14 +111,14 @@ impl Replicas {
             for (index, partition) in topic.partitions() {
                 let open_already = before.topic_by_id(topic.id).and_then(|hosted| hosted.open_partition(index));
                 partitions.push(match open_already {
+                    _ if !partition.replicas.contains(&self.copier.this) => HostedPartition::Elsewhere,
                     Some(open) => HostedPartition::Open(Arc::clone(open)),
-                    None if partition.replicas.contains(&self.copier.this) => {
+                    None => {
                         let log = open((topic.id, index), &topic.name, Arc::clone(settings.log()))?;
                         let (queue, alterations) = (self.flush_queue.clone(), self.alterations.clone());
                         let new = Partition::new(index, topic.id, Arc::clone(&settings), log, queue, alterations);
                         HostedPartition::Open(Arc::new(new))
                     }
-                    None => HostedPartition::Elsewhere,
                 });
             }
             changed.push(HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions });
@@ -128,7 +128,8 @@ impl Replicas {
         ids.into_iter().for_each(|id| self.follow_leaders(&before, id));
         // A broker may have become active, whose followers can join now.
         self.next_look = self.next_look.min(self.now() + PAUSE);
-        Ok(retired(open_partitions(&before).filter(|partition| image.topic_by_id(partition.topic_id()).is_none())))
+        let is_gone = |open: &Arc<Partition>| self.partition((open.topic_id(), open.index())).is_none();
+        Ok(retired(open_partitions(&before).filter(is_gone)))
     }
 
     /// Applies the leaders, epochs and replicas of a topic's partitions, and begins to copy those that have a new leader elsewhere.
@@ -141,6 +142,7 @@ impl Replicas {
         for partition in hosted.open_partitions() {
             let Some(metadata) = next.partition(partition.index()) else { continue };
             let earlier = before.and_then(|topic| topic.partition(partition.index()));
+            let earlier = earlier.filter(|earlier| earlier.replicas.contains(&this));
             if earlier == Some(metadata) {
                 continue;
             }
@@ -164,19 +166,14 @@ impl Replicas {
         open_partitions(&self.view).map(|partition| ((partition.topic_id(), partition.index()), partition)).collect()
     }
 
-    /// Appends a batch of a producer with `acks=all`. Returns `None` if this broker refuses the batch.
-    pub fn append(&self, key: PartitionKey, batch: &[u8], now: Timestamp) -> Option<Appended> {
-        let partition = self.partition(key)?;
-        partition.check_in_sync().ok()?;
-        let batch = record::validate(batch, &partition.rules(now)).expect("the simulator makes valid batches");
-        let mut outcomes = Outcomes::new();
-        let point = partition.append(&[batch], now, &mut outcomes).ok()?;
-        match outcomes.first() {
-            Some(AppendOutcome::Appended { base_offset }) => {
-                Some(Appended { offset: *base_offset, partition: Arc::clone(partition), point })
-            }
-            _ => None,
-        }
+    /// Compacts the dirtiest log. Returns `false` if no log needs that.
+    pub fn compact(&self, rng: &Rng) -> bool {
+        writing::compact(&self.view, &self.copier, rng)
+    }
+
+    /// Returns the cluster metadata that are in force.
+    pub fn image(&self) -> &Image {
+        self.view.image()
     }
 
     /// Returns the fetches that are due, with their leaders and numbers. `new_number` returns the number of a request.
@@ -186,8 +183,8 @@ impl Replicas {
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
-    pub fn fetched(&mut self, leader: BrokerId, number: u64, answer: &LeaderAnswer) {
-        self.leaders.fetched(&self.copier, leader, number, answer);
+    pub fn fetched(&mut self, number: u64, answer: &LeaderAnswer) {
+        self.leaders.fetched(&self.copier, number, answer);
     }
 
     /// Begins to serve a fetch of a follower. [`Replicas::answer`] returns the response.
@@ -250,14 +247,6 @@ impl Replicas {
 
     fn now(&self) -> Duration {
         self.copier.clock().monotonic()
-    }
-}
-
-impl Appended {
-    /// Returns `true` once the record may be acknowledged, `false` if it never may, and `None` while neither is known.
-    pub fn acknowledgement(&self) -> Option<bool> {
-        let reached = self.partition.acknowledgement(&self.point)?;
-        Some(reached.is_ok() && self.partition.check_in_sync().is_ok())
     }
 }
 

@@ -5,12 +5,10 @@ use std::time::Duration;
 
 use broker::simulated::LeaderAnswer;
 use controller::{Answer, Heartbeat, Refused};
-use metadata::decide::RegisterBroker;
-use metadata::features::FOUNDING_FEATURES;
-use metadata::records::FeatureRange;
-use metadata::{Endpoint, Image, Intent, Refusal, Reply, SecurityProtocol};
+use metadata::decide::{AssignReplicasToDirs, DirAssignment, RegisterBroker};
+use metadata::{Image, Intent, Refusal, Reply, directory};
 use observer::{Action, End, Life, LifeAnswer, Registration, Timing};
-use record::{BrokerId, Uuid};
+use record::BrokerId;
 use wire::messages::fetch::FetchRequest;
 
 use crate::hosting::Hosting;
@@ -18,22 +16,16 @@ use crate::packet::{NewRecord, Node, Outbox, Packet, Request};
 use crate::planted::{self, Rule};
 use crate::process::{Calls, Exit};
 use crate::replicating::Replicating;
-use crate::truth::{Truth, Violation};
+use crate::truth::Truth;
 
 /// The time after which a request without a response counts as lost.
 const PATIENCE: Duration = Duration::from_secs(2);
-
-/// The identity of a process, which its machine gives it.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Identity {
-    pub(crate) node: Node,
-    pub(crate) cluster_id: Uuid,
-    pub(crate) incarnation: Uuid,
-}
+/// The time between two reports of the log directories of replicas.
+const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A simulated broker: its registration, its copy of the metadata and its place in time.
 pub(crate) struct Broker {
-    identity: Identity,
+    registration: RegisterBroker,
     pub(crate) life: Life,
     pub(crate) image: Arc<Image>,
     pub(crate) hosting: Hosting,
@@ -41,6 +33,7 @@ pub(crate) struct Broker {
     /// `true` if the logs don't follow `image` yet.
     is_behind: bool,
     call: Option<Call>,
+    reports_at: Duration,
 }
 
 /// The request of the broker's life that is in flight.
@@ -53,11 +46,14 @@ struct Call {
 }
 
 impl Broker {
-    pub(crate) fn new(identity: Identity, hosting: Hosting, now: Duration) -> Broker {
-        let Identity { node, cluster_id, incarnation } = identity;
-        let life = Life::new(BrokerId(node), incarnation, hosting.previous_epoch(), Timing::default(), now);
-        let (image, replicating) = (Arc::new(Image::new(cluster_id)), Replicating::default());
-        Broker { identity, life, image, hosting, replicating, is_behind: false, call: None }
+    pub(crate) fn new(registration: RegisterBroker, timing: Timing, hosting: Hosting, now: Duration) -> Broker {
+        let life = Life::new(registration.id, registration.incarnation, hosting.previous_epoch(), timing, now);
+        let (image, replicating) = (Arc::new(Image::new(registration.cluster_id)), Replicating::default());
+        Broker { registration, life, image, hosting, replicating, is_behind: false, call: None, reports_at: now }
+    }
+
+    pub(crate) fn id(&self) -> BrokerId {
+        self.registration.id
     }
 
     /// Takes the newest cluster metadata.
@@ -83,6 +79,10 @@ impl Broker {
             self.life.logs_opened();
             self.is_behind = false;
         }
+        if let Some(active) = active.filter(|_| may_judge && now >= self.reports_at) {
+            self.reports_at = now + REPORT_INTERVAL;
+            out.extend(self.directory_report().map(|report| (active, Packet::Request(0, Request::Controller(report)))));
+        }
         if self.call.is_some_and(|call| now >= call.sent_at + PATIENCE) {
             self.call = None;
             self.life.received(LifeAnswer::Nothing, now);
@@ -90,14 +90,12 @@ impl Broker {
         let (request, epoch) = match self.life.next(now) {
             Action::Wait(_) => return Ok(()),
             Action::End(End::Stopped { .. }) => return Err(Exit::Stopped),
-            Action::End(End::Refused(refusal)) => {
-                return Err(Violation(format!("node {} ends itself: {refusal}", self.identity.node)).into());
-            }
+            Action::End(End::Refused(refusal)) => return Err(Exit::Refused(refusal.to_string())),
             Action::Register(registration) => (self.registration(registration), None),
             Action::Heartbeat(heartbeat) => {
                 let epoch = heartbeat.epoch;
                 let heartbeat = Heartbeat {
-                    broker: BrokerId(self.identity.node),
+                    broker: self.id(),
                     epoch,
                     applied: heartbeat.metadata_offset,
                     wants_fence: heartbeat.want_fence,
@@ -162,41 +160,32 @@ impl Broker {
     }
 
     /// Takes the response of a leader to the fetch with the number `id`.
-    pub(crate) fn fetched(&mut self, leader: Node, id: u64, answer: &LeaderAnswer) {
-        self.replicating.fetched(&mut self.hosting, leader, id, answer);
+    pub(crate) fn fetched(&mut self, id: u64, answer: &LeaderAnswer) {
+        self.replicating.fetched(&mut self.hosting, id, answer);
+    }
+
+    /// Returns the report of the replicas for which the metadata name a directory that the broker no longer has (KIP-858).
+    fn directory_report(&self) -> Option<controller::Request> {
+        let (broker, directory) = (self.id(), self.registration.log_dirs[0]);
+        let mut assignments = Vec::new();
+        for topic in self.image.topics().iter() {
+            let is_elsewhere = |known| ![directory, directory::UNASSIGNED, directory::MIGRATING].contains(&known);
+            let moved = topic.partitions().filter(|(_, of)| of.directory(broker).is_some_and(is_elsewhere));
+            assignments.extend(moved.map(|(index, _)| DirAssignment { topic_id: topic.id, index, directory }));
+        }
+        let broker_epoch = self.life.epoch().filter(|_| !assignments.is_empty())?;
+        let report = AssignReplicasToDirs { broker, broker_epoch, assignments };
+        Some(controller::Request::Change(Intent::AssignReplicasToDirs(report)))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {
-        let Identity { node, cluster_id, .. } = self.identity;
-        let known = self.image.broker(BrokerId(node)).map(|broker| broker.epoch);
+        let known = self.image.broker(self.id()).map(|broker| broker.epoch);
         let previous_epoch = match known.filter(|_| planted::is_broken(Rule::CrashedReplicasAreNotEligible)) {
             Some(epoch) => epoch,
             None => registration.previous_epoch,
         };
-        let features = FOUNDING_FEATURES.iter().copied().chain([("eligible.leader.replicas.version", 1)]);
-        let feature = |(name, max): (&str, i16)| FeatureRange {
-            name: name.into(),
-            min_supported_version: 0,
-            max_supported_version: max,
-        };
-        let endpoint = Endpoint {
-            listener: "PLAINTEXT".into(),
-            host: "node".into(),
-            port: u16::try_from(node).expect("nodes have small numbers"),
-            security_protocol: SecurityProtocol::Plaintext,
-        };
-        controller::Request::Change(Intent::RegisterBroker(RegisterBroker {
-            id: BrokerId(node),
-            cluster_id,
-            incarnation: registration.incarnation,
-            endpoints: vec![endpoint],
-            features: features.map(feature).collect(),
-            log_dirs: vec![Uuid([100 + node as u8; 16])],
-            previous_epoch,
-            rack: None,
-            previous_is_gone: false,
-            is_other_controller: false,
-        }))
+        let registration = RegisterBroker { previous_epoch, previous_is_gone: false, ..self.registration.clone() };
+        controller::Request::Change(Intent::RegisterBroker(registration))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use broker::simulated::PartitionKey;
 use controller::{Answer, Refused, Request as ControllerRequest};
@@ -13,12 +14,16 @@ use metadata::{Image, Intent, Refusal, Reply};
 use record::{Offset, Uuid};
 
 use crate::founding::CONTROLLERS;
-use crate::hosting::DURABLE;
-use crate::packet::{NewRecord, Node, Packet, Request, Response};
+use crate::hosting::{DURABLE, is_compacted, is_durable};
+use crate::keyed::Keyed;
+use crate::packet::{NewRecord, Node, Packet, RecordContent, Request, Response};
+use crate::transactions::Transactions;
 use crate::truth::Violation;
 
 /// The number of topics to which the client writes all the time.
 const BUSY_TOPICS: usize = 3;
+/// The largest number of topics in a cluster that an operator looks after.
+const TOPICS_MAX: usize = 6;
 /// The beginning of the names of topics whose records are acknowledged before they are on disk.
 const CACHED: char = 'c';
 
@@ -33,9 +38,13 @@ pub(crate) struct Client {
     topics: BTreeMap<String, Fate>,
     /// The first ids of the blocks of producer ids that were answered.
     blocks: BTreeSet<i64>,
-    records: Vec<(NewRecord, Offset)>,
+    /// The confirmed records without a key: their partitions, offsets and values.
+    records: Vec<(PartitionKey, Offset, u64)>,
+    transactions: Transactions,
     /// The number of changes that controllers have confirmed.
     pub(crate) confirmed: u64,
+    /// The number of records that brokers have confirmed.
+    pub(crate) written: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -63,7 +72,7 @@ impl Client {
     /// also removes running brokers from the cluster.
     pub(crate) fn ask(&mut self, rng: &Rng, image: &Image, makes_mistakes: bool) -> Option<(Node, Packet)> {
         let (wish, request) = match rng.below(100) {
-            0..25 => self.create(rng),
+            0..25 => self.create(rng, &[1, 2, 3, 3]),
             25..35 => self.delete(rng)?,
             35..50 => allocate(rng, image)?,
             50..54 if makes_mistakes => unregister(image)?,
@@ -75,30 +84,30 @@ impl Client {
         Some((self.target, self.send(wish, Request::Controller(ControllerRequest::Change(request)))))
     }
 
+    /// Returns the next request for a cluster that an operator looks after. Its topics stay few, and survive the loss of a disk.
+    pub(crate) fn ask_modestly(&mut self, rng: &Rng, image: &Image) -> Option<Packet> {
+        let (wish, request) = match rng.below(100) {
+            0..8 if image.topics().len() < TOPICS_MAX => self.create(rng, &[2, 3, 3]),
+            8..11 => self.delete(rng)?,
+            11..25 => allocate(rng, image)?,
+            _ => return None,
+        };
+        Some(self.send(wish, Request::Controller(ControllerRequest::Change(request))))
+    }
+
     fn send(&mut self, wish: Wish, request: Request) -> Packet {
         self.calls += 1;
         self.open.insert(self.calls, wish);
         Packet::Request(self.calls, request)
     }
 
-    fn create(&mut self, rng: &Rng) -> (Wish, Intent) {
-        let replication_factor = [1, 2, 3, 3][rng.below(4) as usize];
+    fn create(&mut self, rng: &Rng, factors: &[i16]) -> (Wish, Intent) {
+        let replication_factor = factors[rng.below(factors.len() as u64) as usize];
         // A single replica needs its disk.
         let is_durable = replication_factor == 1 || rng.below(2) == 0;
         let name = format!("{}{}", if is_durable { DURABLE } else { CACHED }, self.calls);
-        let mut id = [0; 16];
-        rng.fill(&mut id);
-        let topic = NewTopic {
-            name: name.clone(),
-            id: Uuid(id),
-            num_partitions: 1 + rng.below(3) as i32,
-            replication_factor,
-            assignments: Vec::new(),
-            configs: Vec::new(),
-        };
         self.topics.insert(name.clone(), Fate::Unknown);
-        let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
-        let intent = CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) };
+        let intent = creation(rng, &name, 1 + rng.below(3) as i32, replication_factor);
         (Wish::Create(name), Intent::CreateTopics(intent))
     }
 
@@ -112,22 +121,43 @@ impl Client {
 
     /// Returns a record for one of the first partitions, and its receiver; `None` if the partition has no leader.
     pub(crate) fn write(&mut self, rng: &Rng, image: &Image) -> Option<(Node, Packet)> {
-        let topic = any(rng, image.topics().iter().take(BUSY_TOPICS))?;
-        let (index, partition) = any(rng, topic.partitions())?;
-        Some((partition.leader?.0, self.write_to((topic.id, index), rng.next_u64())))
+        let plain = image.topics().iter().filter(|topic| !is_compacted(&topic.name));
+        let busy = plain.enumerate().filter(|(at, topic)| *at < BUSY_TOPICS || topic.name.contains('.'));
+        let (_, topic) = any(rng, busy)?;
+        let (index, _) = any(rng, topic.partitions())?;
+        self.write_to(image, (topic.id, index), RecordContent::Plain(rng.next_u64()))
     }
 
-    /// Returns the request to write a record to a partition.
-    pub(crate) fn write_to(&mut self, (topic, index): PartitionKey, value: u64) -> Packet {
-        let record = NewRecord { topic, partition: index.0, value };
-        self.send(Wish::Write(record), Request::Produce(record))
+    /// Returns a record or a marker for a compacted topic, and its receiver; `None` if the partition has no leader.
+    pub(crate) fn write_keyed(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(Node, Packet)> {
+        let (key, record) = self.transactions.next(rng, image, now)?;
+        self.write_to(image, key, RecordContent::Keyed(record))
+    }
+
+    /// Returns the request to write a record to a partition, and its receiver; `None` if the partition has no leader.
+    pub(crate) fn write_to(
+        &mut self,
+        image: &Image,
+        key: PartitionKey,
+        content: RecordContent,
+    ) -> Option<(Node, Packet)> {
+        let leader = image.broker(image.topic_by_id(key.0)?.partition(key.1)?.leader?)?;
+        let record = NewRecord { partition: key, content };
+        Some((Node::from(leader.endpoints[0].port), self.send(Wish::Write(record), Request::Produce(record))))
     }
 
     /// Takes the response to a request.
     pub(crate) fn receive(&mut self, id: u64, response: &Response) -> Result<(), Violation> {
         let Some(wish) = self.open.remove(&id) else { return Ok(()) };
         match (wish, response) {
-            (Wish::Write(record), Response::Produce(Some(offset))) => self.records.push((record, *offset)),
+            (Wish::Write(record), Response::Produce(Some(offset))) => {
+                self.written += 1;
+                match record.content {
+                    RecordContent::Plain(value) => self.records.push((record.partition, *offset, value)),
+                    RecordContent::Keyed(Keyed::Marker(producer, _)) => self.transactions.ended(producer),
+                    RecordContent::Keyed(_) => {}
+                }
+            }
             (_, Response::Controller(Err(Refused::NotController))) => self.target = self.target % 3 + 1,
             (wish, Response::Controller(Ok(Answer::Change(reply)))) => self.confirm(&wish, reply)?,
             _ => {}
@@ -177,15 +207,42 @@ impl Client {
         Ok(())
     }
 
-    /// Returns the number of confirmed records.
-    pub(crate) fn written(&self) -> usize {
-        self.records.len()
+    /// Returns the confirmed records without a key whose topics still exist: their partitions, offsets and values.
+    pub(crate) fn records<'c>(
+        &'c self,
+        image: &'c Arc<Image>,
+    ) -> impl Iterator<Item = (PartitionKey, Offset, u64)> + 'c {
+        self.records.iter().copied().filter(|(key, ..)| image.topic_by_id(key.0).is_some())
     }
 
-    /// Returns the confirmed records whose topics still exist.
-    pub(crate) fn records<'c>(&'c self, image: &'c Arc<Image>) -> impl Iterator<Item = (NewRecord, Offset)> + 'c {
-        self.records.iter().copied().filter(|(record, _)| image.topic_by_id(record.topic).is_some())
+    /// Forgets the confirmed records of a partition that was given up.
+    pub(crate) fn forget_records(&mut self, partition: PartitionKey) {
+        self.records.retain(|(key, ..)| *key != partition);
     }
+
+    /// Forgets all answers of controllers, because one continues alone and may lack decisions.
+    pub(crate) fn forget_decisions(&mut self) {
+        self.open.retain(|_, wish| matches!(wish, Wish::Write(_)));
+        self.topics.clear();
+        self.blocks.clear();
+    }
+}
+
+/// Returns the request to create a topic. The name decides the configs.
+pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_factor: i16) -> CreateTopics {
+    let mut id = [0; 16];
+    rng.fill(&mut id);
+    let configs = is_durable(name).then(|| ("flush.messages".to_owned(), Some("1".to_owned()))).into_iter().collect();
+    let topic = NewTopic {
+        name: name.to_owned(),
+        id: Uuid(id),
+        num_partitions,
+        replication_factor,
+        assignments: Vec::new(),
+        configs,
+    };
+    let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
+    CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) }
 }
 
 /// Requests a block of producer ids for a broker.
@@ -206,7 +263,7 @@ fn unregister(image: &Image) -> Option<(Wish, Intent)> {
 }
 
 /// Returns one of `items`, or `None` if there are none.
-fn any<T>(rng: &Rng, items: impl Iterator<Item = T>) -> Option<T> {
+pub(crate) fn any<T>(rng: &Rng, items: impl Iterator<Item = T>) -> Option<T> {
     let mut items: Vec<T> = items.collect();
     if items.is_empty() { None } else { Some(items.swap_remove(rng.below(items.len() as u64) as usize)) }
 }

@@ -8,8 +8,8 @@ use metadata::{Image, Partition, Topic};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::ReadOptions;
 
-use crate::hosting::{Hosting, MIN_IN_SYNC, Watched};
-use crate::packet::Node;
+use crate::hosting::{Hosting, MIN_IN_SYNC, Watched, is_compacted};
+use crate::keyed::{Consumed, History};
 use crate::truth::Violation;
 
 /// The committed records of all partitions: those below the highest high watermark that any leader has had.
@@ -25,6 +25,8 @@ pub(crate) struct Committed {
 struct Batches {
     /// The checksum of each batch, with its header, by base offset.
     sums: BTreeMap<Offset, u32>,
+    /// The records of a compacted partition, whose batches change. Such a partition has no checksums here.
+    history: Option<History>,
     end: Offset,
     /// The leader epoch in which the last of them were committed.
     epoch: LeaderEpoch,
@@ -36,15 +38,15 @@ impl Committed {
     /// * Log matching: all replicas have the same batches below their high watermarks.
     /// * Leader completeness: a new leader has all committed records.
     /// * No replica removes records below its high watermark.
-    pub(crate) fn check(&mut self, node: Node, hosting: &mut Hosting) -> Result<Vec<PartitionKey>, Violation> {
-        let mut grown = Vec::new();
+    pub(crate) fn check(&mut self, hosting: &mut Hosting) -> Result<Vec<PartitionKey>, Violation> {
+        let (node, mut grown) = (hosting.id, Vec::new());
         for (key, watched) in &mut hosting.watched {
             let high_watermark = watched.partition.high_watermark().offset;
             let leads_in = watched.partition.is_led_here().then(|| watched.partition.leader_epoch());
             if high_watermark == watched.compared && leads_in == watched.led_in || self.given_up.contains(key) {
                 continue;
             }
-            let batches = self.partitions.entry(*key).or_default();
+            let batches = self.partitions.entry(*key).or_insert_with(|| Batches::of(&watched.topic));
             let before = batches.end;
             if leads_in.is_none() && watched.is_damaged(high_watermark) {
                 // A follower removes the damage as soon as there is a leader from which it can copy the records again.
@@ -53,7 +55,7 @@ impl Committed {
             let checked = check_replica(batches, watched, high_watermark, leads_in);
             checked.map_err(|text| {
                 let role = if leads_in.is_some() { "leader" } else { "follower" };
-                Violation(format!("node {node}, {role} of {}-{}: {text}", key.0, key.1))
+                Violation(format!("node {node}, {role} of {}-{}: {text}", watched.topic, key.1))
             })?;
             (watched.compared, watched.led_in) = (high_watermark, leads_in);
             if batches.end > before {
@@ -61,6 +63,29 @@ impl Committed {
             }
         }
         Ok(grown)
+    }
+
+    /// Promises the records of a partition again that was given up. Those of its `leader` are the committed ones from now on.
+    pub(crate) fn adopt(&mut self, key: PartitionKey, topic: &str, leader: &Replica) -> Result<(), String> {
+        let (mut batches, end) = (Batches::of(topic), leader.high_watermark().offset);
+        batches.compare(leader, Offset(0), end)?;
+        (batches.end, batches.epoch) = (end, leader.leader_epoch());
+        self.partitions.insert(key, batches);
+        self.given_up.remove(&key);
+        Ok(())
+    }
+
+    /// Checks that a consumer gets the committed records from a replica that has all of them.
+    pub(crate) fn check_consumer(&mut self, key: &PartitionKey, replica: &Replica) -> Result<(), String> {
+        let Some(batches) = self.partitions.get_mut(key) else { return Ok(()) };
+        let end = replica.high_watermark().offset;
+        if end != batches.end {
+            return Err(format!("the high watermark is {end}, not {}", batches.end));
+        }
+        match &batches.history {
+            Some(history) => Consumed::of(replica)?.difference(&history.consumed(end)).map_or(Ok(()), Err),
+            None => batches.compare(replica, Offset(0), end),
+        }
     }
 
     /// Returns the end of a partition's committed records.
@@ -97,8 +122,15 @@ fn check_replica(
 }
 
 impl Batches {
+    fn of(topic: &str) -> Batches {
+        Batches { history: is_compacted(topic).then(History::default), ..Batches::default() }
+    }
+
     /// Compares the batches between two offsets of a replica with the committed ones, and adds those that are new.
     fn compare(&mut self, replica: &Replica, from: Offset, to: Offset) -> Result<(), String> {
+        if let Some(history) = &mut self.history {
+            return history.compare(replica, from, to, self.end);
+        }
         let (reader, mut next) = (replica.reader(), from);
         while next < to {
             let mut bytes = Vec::new();

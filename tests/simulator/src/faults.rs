@@ -6,10 +6,12 @@ use std::time::Duration;
 use host::Disk;
 use host::sim::{Failure, Fault, OpKind, Subset};
 
-use crate::founding::{CONTROLLERS, DATA, NODES};
+use crate::client::any;
+use crate::founding::{CONTROLLERS, DATA};
 use crate::network::Network;
 use crate::packet::{CLIENT, Node};
 use crate::planted::{self, Rule};
+use crate::stops::Loss;
 use crate::world::World;
 
 /// The end of a fault.
@@ -19,31 +21,33 @@ pub(crate) enum Repair {
     /// The network is as fast and reliable as before.
     Weather,
     Disk(Node),
+    /// No further faults strike.
+    All,
 }
 
 impl World {
     /// Lets one random fault strike.
     pub(crate) fn strike(&mut self) {
-        let node = self.any_node();
+        let Some(node) = self.any_node() else { return };
         let pause = Duration::from_millis(50 + self.rng.below(1_000) * self.rng.below(10));
         let name = match self.rng.below(100) {
-            0..18 if self.is_survived(node, false) => {
+            0..18 if self.is_survived(node, Loss::Nothing) => {
                 self.kill(node);
                 "process killed"
             }
-            18..30 if self.is_survived(node, true) => {
-                self.cut_power(node);
+            18..30 if self.is_survived(node, Loss::Unsynced) => {
+                self.cut_power(node, Subset::Random(self.rng.next_u64()));
                 "power failure"
             }
             30..44 => {
-                for other in NODES.chain([CLIENT]).filter(|other| *other != node) {
+                for other in self.nodes().into_iter().chain([CLIENT]).filter(|other| *other != node) {
                     self.cut(node, other, pause);
                     self.cut(other, node, pause);
                 }
                 "node isolated"
             }
             44..58 => {
-                self.cut(node, self.any_node(), pause);
+                self.cut(node, self.any_node().unwrap_or(node), pause);
                 "link cut in one direction"
             }
             58..66 => {
@@ -66,11 +70,11 @@ impl World {
                 self.machine(node).ahead_ms = self.rng.below(7_200_000) as i64 - 3_600_000;
                 "wall clock set"
             }
-            89..91 if CONTROLLERS.contains(&node) && !self.has_lost_metadata && self.is_survived(node, false) => {
+            89..91 if self.may_lose_metadata(node) && self.is_survived(node, Loss::Nothing) => {
                 self.lose_metadata(node);
                 "cluster metadata lost on one disk"
             }
-            89..94 if self.is_survived(node, false) => {
+            89..94 if self.is_survived(node, Loss::Nothing) => {
                 let fault = Fault::next(OpKind::Sync, Failure::Io).after(self.rng.below(5));
                 self.machine(node).disk.inject(fault);
                 "sync failed"
@@ -94,7 +98,8 @@ impl World {
             Repair::Weather => {
                 self.network = Network { cut: std::mem::take(&mut self.network.cut), ..Network::default() }
             }
-            Repair::Disk(node) => self.machine(node).slowness = Duration::ZERO,
+            Repair::Disk(node) => self.machines.get_mut(&node).into_iter().for_each(|at| at.slowness = Duration::ZERO),
+            Repair::All => self.repair_all(),
         }
     }
 
@@ -107,12 +112,13 @@ impl World {
         }
     }
 
-    fn any_node(&self) -> Node {
-        *NODES.start() + self.rng.below(NODES.count() as u64) as Node
+    fn any_node(&self) -> Option<Node> {
+        any(&self.rng, self.nodes().into_iter())
     }
 
-    fn machine(&mut self, node: Node) -> &mut crate::world::Machine {
-        self.machines.get_mut(&node).expect("the node exists")
+    /// Returns whether `node` has a controller with a disk of its own, and the quorum survives its loss.
+    fn may_lose_metadata(&self, node: Node) -> bool {
+        self.machines[&node].settings.is_none() && CONTROLLERS.contains(&node) && !self.has_lost_metadata
     }
 
     fn cut(&mut self, from: Node, to: Node, pause: Duration) {
@@ -120,8 +126,9 @@ impl World {
         self.repair_after(pause, Repair::Link(from, to));
     }
 
-    fn kill(&mut self, node: Node) {
-        if self.machines[&node].process.is_some() {
+    /// Kills the process on `node`, if there is one.
+    pub(crate) fn kill(&mut self, node: Node) {
+        if self.machines[&node].runs() {
             self.crash(node);
         }
     }
@@ -135,21 +142,21 @@ impl World {
         disk.sync_dir(Path::new("/")).expect("the disk works");
     }
 
-    /// Cuts the power of a machine, whose disk keeps a random part of what no sync has covered.
-    fn cut_power(&mut self, node: Node) {
-        let subset = Subset::Random(self.rng.next_u64());
+    /// Cuts the power of a machine, whose disk keeps `subset` of what no sync has covered.
+    pub(crate) fn cut_power(&mut self, node: Node, subset: Subset) {
         let forgotten = match planted::is_broken(Rule::PromisesAreOnDisk) {
             true => self.rng.below(60) as usize,
             false => 0,
         };
         let machine = self.machine(node);
-        let was_running = machine.process.take().is_some();
+        let was_running = machine.runs();
+        (machine.process, machine.starter) = (None, None);
         let kept = machine.disk.op_count().saturating_sub(forgotten);
         machine.disk = match forgotten {
             0 => machine.disk.power_failure(subset),
             _ => machine.disk.state_after(kept).power_failure(subset),
         };
-        self.note_stop(node, true);
+        self.note_stop(node, Loss::Unsynced);
         if was_running {
             self.start_after_a_while(node);
         }

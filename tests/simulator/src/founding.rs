@@ -1,15 +1,21 @@
-//! The disks of a cluster that was founded: three voters, and nothing decided yet.
+//! A cluster that was founded before the simulation: three voters, two nodes that only observe them, and nothing decided yet.
+//!
+//! Its brokers announce nothing beyond Kafka's protocol, as those of Apache Kafka and of earlier releases.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
 use host::{Disk, SimDisk};
-use metadata::records::VoterEndpoint;
+use metadata::decide::RegisterBroker;
+use metadata::features::FOUNDING_FEATURES;
+use metadata::records::{FeatureRange, VoterEndpoint};
+use metadata::{Endpoint, SecurityProtocol};
 use quorum::{Change, Options, Quorum, Start};
 use record::{BrokerId, Uuid};
 
-use crate::packet::Node;
+use crate::packet::{Node, port};
+use crate::planted::{self, Rule};
 
 /// The nodes with a controller, which vote.
 pub(crate) const CONTROLLERS: RangeInclusive<Node> = 1..=3;
@@ -17,6 +23,8 @@ pub(crate) const CONTROLLERS: RangeInclusive<Node> = 1..=3;
 pub(crate) const NODES: RangeInclusive<Node> = 1..=5;
 /// The directory that holds the cluster metadata.
 pub(crate) const DATA: &str = "/data";
+/// The directory for the logs of partitions, which lies on another disk.
+pub(crate) const LOGS: &str = "/logs";
 
 /// A new cluster, whose nodes have not started yet.
 #[derive(Clone, Debug)]
@@ -49,10 +57,40 @@ impl Founded {
 
 /// Returns the options with which a node opens its cluster metadata.
 pub(crate) fn options(node: Node) -> Options {
-    let port = u16::try_from(node).expect("nodes have small numbers");
-    let endpoint = VoterEndpoint { listener: "CONTROLLER".into(), host: "node".into(), port };
+    let endpoint = VoterEndpoint { listener: "CONTROLLER".into(), host: "node".into(), port: port(node) };
     let start = if node == 1 { Start::Bootstrap } else { Start::Join };
     Options { start, ..Options::new(BrokerId(node), vec![endpoint]) }
+}
+
+/// Returns the registration of a node's broker in the process with the number `boot`.
+pub(crate) fn registration(node: Node, cluster_id: Uuid, boot: u64) -> RegisterBroker {
+    let is_new = !planted::is_broken(Rule::EachProcessRegistersAnew);
+    let mut incarnation = [node as u8; 16];
+    incarnation[8..].copy_from_slice(&(if is_new { boot } else { 0 }).to_be_bytes());
+    let features = FOUNDING_FEATURES.iter().copied().chain([("eligible.leader.replicas.version", 1)]);
+    let feature = |(name, max): (&str, i16)| FeatureRange {
+        name: name.into(),
+        min_supported_version: 0,
+        max_supported_version: max,
+    };
+    let endpoint = Endpoint {
+        listener: "PLAINTEXT".into(),
+        host: "node".into(),
+        port: port(node),
+        security_protocol: SecurityProtocol::Plaintext,
+    };
+    RegisterBroker {
+        id: BrokerId(node),
+        cluster_id,
+        incarnation: Uuid(incarnation),
+        endpoints: vec![endpoint],
+        features: features.map(feature).collect(),
+        log_dirs: vec![Uuid([100 + node as u8; 16])],
+        previous_epoch: -1,
+        rack: None,
+        previous_is_gone: false,
+        is_other_controller: false,
+    }
 }
 
 /// Returns the id of the directory in which a founded node keeps the cluster metadata.

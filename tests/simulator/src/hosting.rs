@@ -9,24 +9,28 @@ use broker::simulated::{Appended, Partition, PartitionKey, Replicas};
 use config::TopicConfig;
 use host::{Clock, Disk, SimClock};
 use metadata::{Image, Topic};
-use record::{BatchBuilder, BrokerId, Compression, LeaderEpoch, Limits, Offset, PartitionIndex, Timestamp, Uuid};
-use storage::{LastStop, LeftoverKind, Log, LogDir, ReadError, ReadOptions};
+use record::{
+    BatchBuilder, BrokerId, Compression, LeaderEpoch, Limits, Offset, PartitionIndex, ProducerEpoch, Timestamp,
+    TransactionMarker, Uuid,
+};
+use storage::{CompactionRules, LastStop, LeftoverKind, Log, LogDir, ReadError, ReadOptions, TransactionEnd};
 
-use crate::packet::{NewRecord, Node};
+use crate::keyed::Keyed;
+use crate::packet::{NewRecord, RecordContent};
 use crate::planted::{self, Rule};
 use crate::process::Exit;
 use crate::truth::Truth;
 
-/// The directory for the logs of partitions.
-const DIR: &str = "/logs";
 /// The number of replicas that must be in sync before records are committed (`min.insync.replicas`).
 pub(crate) const MIN_IN_SYNC: u32 = 2;
 /// The time after which a follower that has not caught up is out of sync (`replica.lag.time.max.ms`).
-const MAX_LAG: Duration = Duration::from_secs(3);
+pub(crate) const MAX_LAG: Duration = Duration::from_secs(3);
+/// The time for which compactions keep tombstones and markers (`delete.retention.ms`).
+const DELETE_RETENTION_MS: i64 = 1_000;
 
 /// The open logs of a broker.
 pub(crate) struct Hosting {
-    node: Node,
+    pub(crate) id: BrokerId,
     dir: Arc<LogDir>,
     stop: LastStop,
     pub(crate) replicas: Replicas,
@@ -42,6 +46,7 @@ pub(crate) struct Hosting {
 
 /// An open partition, with what the simulation has seen of it.
 pub(crate) struct Watched {
+    pub(crate) topic: Arc<str>,
     pub(crate) partition: Arc<Partition>,
     /// The offset below which the records are known to be the committed ones.
     pub(crate) compared: Offset,
@@ -69,15 +74,15 @@ impl Watched {
 }
 
 impl Hosting {
-    pub(crate) fn open(node: Node, disk: &Disk, now: Duration) -> Result<Hosting, Exit> {
-        disk.create_dir_all(Path::new(DIR))?;
+    pub(crate) fn open(id: BrokerId, disk: &Disk, dir: &str, now: Duration) -> Result<Hosting, Exit> {
+        disk.create_dir_all(Path::new(dir))?;
         disk.sync_dir(Path::new("/"))?;
-        let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(DIR)));
-        let stop = dir.begin_session()?;
+        let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(dir)));
+        let stop = dir.last_use()?.stop;
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
-        let replicas = Replicas::new(BrokerId(node), disk.clone(), Clock::sim(clock.clone()), MAX_LAG);
-        Ok(Hosting { node, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
+        let replicas = Replicas::new(id, disk.clone(), Clock::sim(clock.clone()), MAX_LAG);
+        Ok(Hosting { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
     }
 
     /// Moves the clock of the replicas to `now`.
@@ -121,16 +126,18 @@ impl Hosting {
         }
         self.closed = Some(closed);
         for ((topic, index), log) in deleted {
-            truth.check_unwanted(self.node, topic, index)?;
+            truth.check_unwanted(self.id, topic, index)?;
             self.dir.disk().remove_dir_all(&log.mark_deleted()?)?;
         }
         let mut partitions = self.replicas.partitions();
         self.len = partitions.len();
         let of = |key: &PartitionKey| image.topic_by_id(key.0)?.partition(key.1);
         partitions.retain(|key, _| of(key).is_some_and(|partition| partition.replicas.len() > 1));
-        self.watched.retain(|key, _| partitions.contains_key(key));
+        self.watched
+            .retain(|key, watched| partitions.get(key).is_some_and(|open| Arc::ptr_eq(open, &watched.partition)));
         for (key, partition) in partitions {
-            let new = || Watched { partition, compared: Offset(0), led_in: None };
+            let topic = Arc::clone(&image.topic_by_id(key.0).expect("open partitions have topics").name);
+            let new = || Watched { topic, partition, compared: Offset(0), led_in: None };
             self.watched.entry(key).or_insert_with(new);
         }
         Ok(())
@@ -138,6 +145,7 @@ impl Hosting {
 
     /// Returns the logs on the disk that belong to partitions of this node, and sets the others aside.
     fn judge(&mut self, image: &Image, truth: &Truth) -> Result<BTreeSet<PartitionKey>, Exit> {
+        self.dir.begin_session()?;
         let mut closed = BTreeSet::new();
         for name in self.dir.all_logs()? {
             let id = self.dir.topic_id(&name)?.unwrap_or_default();
@@ -146,12 +154,12 @@ impl Hosting {
             let is_wanted = |topic: &Arc<Topic>| {
                 let partition = topic.partition(index);
                 log_name(&topic.name, index) == name
-                    && partition.is_some_and(|partition| partition.replicas.contains(&BrokerId(self.node)))
+                    && partition.is_some_and(|partition| partition.replicas.contains(&self.id))
             };
             if image.topic_by_id(id).is_some_and(is_wanted) {
                 closed.insert((id, index));
             } else if id != Uuid::ZERO {
-                truth.check_unwanted(self.node, id, index)?;
+                truth.check_unwanted(self.id, id, index)?;
                 self.dir.set_all_aside(&[&name], LeftoverKind::Stray)?;
             }
         }
@@ -160,14 +168,30 @@ impl Hosting {
 
     /// Appends a record. Returns `None` if the broker refuses it.
     pub(crate) fn append(&self, record: NewRecord) -> Option<Appended> {
+        let (partition, now) =
+            (self.replicas.partition(record.partition)?, Timestamp(NOW.0 + self.now.as_millis() as i64));
         let mut batch = BatchBuilder::new(Compression::None);
-        batch.append(NOW, None, Some(&record.value.to_be_bytes()), &[]);
-        self.replicas.append((record.topic, PartitionIndex(record.partition)), &batch.build(), NOW)
+        match record.content {
+            RecordContent::Plain(value) => batch.append(now, None, Some(&value.to_be_bytes()), &[]),
+            RecordContent::Keyed(Keyed::Value { key, value, transaction }) => {
+                if let Some(producer) = transaction {
+                    batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
+                }
+                batch.append(now, Some(&[key]), value.map(u64::to_be_bytes).as_ref().map(|value| &value[..]), &[])
+            }
+            RecordContent::Keyed(Keyed::Marker(producer_id, result)) => {
+                let marker = TransactionMarker { result, coordinator_epoch: 0 };
+                let end =
+                    TransactionEnd { producer_id, producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
+                return Appended::marker(partition, &end, now);
+            }
+        };
+        Appended::batch(partition, &batch.build(), now)
     }
 
     /// Returns the value of a record; `None` if the log doesn't have it.
-    pub(crate) fn value(&self, topic: Uuid, partition: i32, offset: Offset) -> Option<u64> {
-        let reader = self.replicas.partition((topic, PartitionIndex(partition)))?.reader();
+    pub(crate) fn value(&self, key: PartitionKey, offset: Offset) -> Option<u64> {
+        let reader = self.replicas.partition(key)?.reader();
         let mut bytes = Vec::new();
         reader.read(offset, ReadOptions::up_to(reader.end())).ok()??.read_into(&mut bytes).ok()?;
         let mut scratch = Vec::new();
@@ -201,7 +225,7 @@ impl Hosting {
     }
 }
 
-/// The time of all records: the simulated brokers expire none.
+/// The time on the clocks of all replicas when the simulation begins.
 const NOW: Timestamp = Timestamp(1_000_000);
 
 fn log_name(topic: &str, index: PartitionIndex) -> String {
@@ -209,8 +233,13 @@ fn log_name(topic: &str, index: PartitionIndex) -> String {
 }
 
 /// Returns whether records of the topic are on the disks of all replicas in sync before they are acknowledged (`flush.messages=1`).
-pub(crate) fn is_durable(topic: &Topic) -> bool {
-    topic.name.starts_with(DURABLE)
+pub(crate) fn is_durable(topic: &str) -> bool {
+    topic.starts_with(DURABLE)
+}
+
+/// Returns whether the topic has `cleanup.policy=compact`.
+pub(crate) fn is_compacted(topic: &str) -> bool {
+    topic.ends_with(".compacted")
 }
 
 /// The beginning of the names of durable topics.
@@ -218,11 +247,17 @@ pub(crate) const DURABLE: char = 'd';
 
 fn topic_config(topic: &Topic) -> TopicConfig {
     let min_insync_replicas = if planted::is_broken(Rule::TooFewReplicasCommitNothing) { 1 } else { MIN_IN_SYNC };
+    let (compacts, defaults) = (is_compacted(&topic.name), TopicConfig::default());
+    let mut cleanup = defaults.cleanup;
+    (cleanup.deletes, cleanup.compacts) = (!compacts, compacts);
     TopicConfig {
-        segment_bytes: 2_000,
+        segment_bytes: if compacts { 600 } else { 2_000 },
+        cleanup,
+        compaction: CompactionRules { delete_retention_ms: DELETE_RETENTION_MS, ..defaults.compaction },
+        min_dirty_ratio: 0.0,
         segment_index_bytes: 1_000,
         min_insync_replicas,
-        flush_messages: if is_durable(topic) { 1 } else { i64::MAX },
-        ..TopicConfig::default()
+        flush_messages: if is_durable(&topic.name) { 1 } else { i64::MAX },
+        ..defaults
     }
 }

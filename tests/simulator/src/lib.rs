@@ -24,26 +24,39 @@
 
 #![forbid(unsafe_code)]
 
+mod beginnings;
 mod broker;
 mod client;
 mod committed;
+mod disturbances;
 mod faults;
 mod founding;
+mod health;
 mod hosting;
+mod invariants;
+mod keyed;
+mod machine;
+mod membership;
 mod network;
+mod operation;
+mod operations;
+mod operator;
 mod packet;
 mod planted;
 mod process;
 mod replicating;
 mod report;
 mod serve;
+mod starting;
 mod stops;
+mod transactions;
 mod truth;
 mod verdict;
 mod world;
 
 use std::time::Duration;
 
+pub use operation::Operation;
 pub use planted::{Rule, without};
 pub use report::Report;
 pub use truth::Violation;
@@ -54,4 +67,9 @@ pub const CHAOS: Duration = Duration::from_secs(30);
 /// Simulates one cluster. Equal seeds give equal results.
 pub fn simulate(seed: u64) -> Result<Report, Violation> {
     verdict::simulate(seed)
+}
+
+/// Simulates one cluster that an operator founds and looks after. The seed chooses the operations, unless all are to be `only` one.
+pub fn operate(seed: u64, only: Option<Operation>) -> Result<Report, Violation> {
+    operations::simulate(seed, only)
 }

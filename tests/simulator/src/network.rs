@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use host::Rng;
 
-use crate::packet::{CLIENT, Node, Packet};
+use crate::packet::{CLIENT, Node, Packet, Request};
 
 /// The state of all links between nodes.
 #[derive(Debug)]
@@ -42,5 +42,39 @@ impl Network {
         let copies = if matches!(packet, Packet::Quorum(_)) && rng.below(100) < self.duplicates { 2 } else { 1 };
         let micros = u64::try_from(self.delay.as_micros()).expect("delays are short");
         (0..copies).map(|_| Duration::from_micros(100 + rng.below(micros))).collect()
+    }
+}
+
+/// The faults that hit one kind of messages, as a proxy or a firewall between the nodes causes them.
+#[derive(Debug, Default)]
+pub(crate) struct Filters {
+    /// The nodes whose fetches of partitions are lost.
+    pub(crate) silent_followers: BTreeSet<Node>,
+    /// `true` while all messages between the members of the quorum are lost.
+    pub(crate) cuts_quorum: bool,
+    /// `true` if requests to change in-sync sets arrive once more, seconds later.
+    pub(crate) repeats_alterations: bool,
+    /// The requests to change in-sync sets that are held back, with their senders and receivers; `None` if they pass.
+    pub(crate) held: Option<Vec<(Node, Node, Packet)>>,
+}
+
+/// The longest time after which a repeated request arrives, in milliseconds.
+const REPEAT_MS: u64 = 12_000;
+
+impl Filters {
+    /// Changes the times that the copies of a message need.
+    pub(crate) fn apply(&mut self, rng: &Rng, (from, to): (Node, Node), packet: &Packet, delays: &mut Vec<Duration>) {
+        match packet {
+            Packet::Quorum(_) if self.cuts_quorum => delays.clear(),
+            Packet::Request(_, Request::Replicate(_)) if self.silent_followers.contains(&from) => delays.clear(),
+            _ if packet.is_alteration() => match &mut self.held {
+                Some(held) => {
+                    held.push((from, to, packet.clone()));
+                    delays.clear();
+                }
+                None => delays.extend(self.repeats_alterations.then(|| Duration::from_millis(rng.below(REPEAT_MS)))),
+            },
+            _ => {}
+        }
     }
 }

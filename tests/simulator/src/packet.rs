@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use broker::simulated::LeaderAnswer;
+use broker::simulated::{JoinRequest, LeaderAnswer, Membership, NodeState, PartitionKey};
 use controller::Refused;
-use metadata::LogEnd;
+use metadata::{Intent, LogEnd};
 use observer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer};
-use record::{Offset, Uuid};
+use record::{BrokerId, Offset};
 use wire::messages::fetch::FetchRequest;
 
-/// The number of a node, which is also the port of its address. The client has number 0.
+use crate::keyed::Keyed;
+
+/// The number of a machine, which is also the port of its address. The client has number 0.
 pub(crate) type Node = i32;
 
 /// The number of the client.
@@ -35,6 +37,11 @@ impl Packet {
                 | Packet::Response(_, Response::Replicate(_))
         )
     }
+
+    /// Returns whether the message asks a controller to change in-sync sets.
+    pub(crate) fn is_alteration(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::AlterPartitions(_)))))
+    }
 }
 
 /// A request to a node.
@@ -45,14 +52,26 @@ pub(crate) enum Request {
     Produce(NewRecord),
     /// A fetch of a follower.
     Replicate(FetchRequest<'static>),
+    /// The question of a starting node for the state of another one.
+    State,
+    /// The question of a starting node for the members of the quorum.
+    Members,
+    Join(JoinRequest),
 }
 
 /// A record that a client sends to the leader of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NewRecord {
-    pub(crate) topic: Uuid,
-    pub(crate) partition: i32,
-    pub(crate) value: u64,
+    pub(crate) partition: PartitionKey,
+    pub(crate) content: RecordContent,
+}
+
+/// The content of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RecordContent {
+    /// A value without a key.
+    Plain(u64),
+    Keyed(Keyed),
 }
 
 /// The response of a node.
@@ -64,6 +83,22 @@ pub(crate) enum Response {
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
     Replicate(LeaderAnswer),
+    State(NodeState),
+    /// The nodes in the quorum; `None` without an active controller.
+    Members(Option<Vec<BrokerId>>),
+    Join(JoinAnswer),
+    /// The answer of a machine on which no process listens.
+    Refused,
+}
+
+/// The answer to a node that asks to join a cluster.
+#[derive(Clone, Debug)]
+pub(crate) enum JoinAnswer {
+    Taken(Membership),
+    /// The node may ask again. The text is the reason.
+    Later(String),
+    /// The node must end. The text is the reason.
+    Never(String),
 }
 
 /// The response to a fetch of the metadata log, with bytes of its own.
@@ -112,7 +147,12 @@ impl Fetched {
 
 /// Returns the address of a node.
 pub(crate) fn address(node: Node) -> Address {
-    Address { host: Arc::from("node"), port: u16::try_from(node).expect("nodes have small numbers") }
+    Address { host: Arc::from("node"), port: port(node) }
+}
+
+/// Returns the port of a node.
+pub(crate) fn port(node: Node) -> u16 {
+    u16::try_from(node).expect("nodes have small numbers")
 }
 
 /// The messages that a node sends, each with its receiver.

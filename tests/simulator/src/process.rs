@@ -5,16 +5,19 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use broker::simulated::StartedNode;
 use controller::{Answer, Controller, Now, Options, Request as ControllerRequest, Ticket, UpkeepOptions};
 use host::{Disk, Rng, SimDisk};
 use metadata::decide::ReplicaDefaults;
-use observer::{Answer as Fetched, FetchPosition, Observer};
+use metadata::{Intent, Refusal};
+use observer::{Answer as Fetched, FetchPosition, Observer, Timing};
 use quorum::{Change, MemberId, Message, Quorum, Replica, Start};
 use record::{BrokerId, Offset, Uuid};
 
-use crate::broker::{Broker, Identity};
+use crate::broker::Broker;
 use crate::founding;
 use crate::hosting::{Hosting, MIN_IN_SYNC};
+use crate::membership::{Member, Membership, address_of};
 use crate::packet::{Node, Outbox, Packet, Request, Response, address};
 use crate::planted::{self, Rule};
 use crate::serve;
@@ -37,6 +40,8 @@ pub(crate) enum Exit {
     Stopped,
     /// The disk has failed.
     Crashed(String),
+    /// The cluster doesn't take the node.
+    Refused(String),
     /// A rule of the cluster is violated, so the simulation ends.
     Wrong(Violation),
 }
@@ -63,7 +68,8 @@ crashes!(
     storage::AppendError,
     storage::CloseError,
     controller::ControllerError,
-    quorum::OpenError
+    quorum::OpenError,
+    broker::StartError
 );
 
 /// The numbers of the requests that a process sends.
@@ -71,6 +77,11 @@ crashes!(
 pub(crate) struct Calls(u64);
 
 impl Calls {
+    /// Returns the numbers for the time in which the process `boot` looks for its cluster.
+    pub(crate) fn of_starter(boot: u64) -> Calls {
+        Calls(boot << 32 | 1 << 31)
+    }
+
     pub(crate) fn next(&mut self) -> u64 {
         self.0 += 1;
         self.0
@@ -83,6 +94,8 @@ pub(crate) struct Process {
     pub(crate) controller: Option<Controller>,
     observer: Option<Follower>,
     pub(crate) broker: Broker,
+    /// The part of the node in founding and joining; `None` in a cluster that was founded before the simulation.
+    membership: Option<Membership>,
     calls: Calls,
     /// The senders of the requests that the controller decides on, with the numbers of their requests.
     asked: BTreeMap<Ticket, (Node, u64)>,
@@ -110,23 +123,43 @@ struct Parked {
 }
 
 impl Process {
-    /// Starts the process of a node. `boot` is the number of its start.
-    pub(crate) fn start(identity: Identity, disk: &SimDisk, boot: u64, now: Now) -> Result<Process, Exit> {
-        let (node, disk) = (identity.node, Disk::sim(disk.clone()));
+    /// Starts the process of a node in a cluster that was founded before the simulation. `boot` is the number of its start.
+    pub(crate) fn founded(node: Node, cluster: Uuid, disk: &SimDisk, boot: u64, now: Now) -> Result<Process, Exit> {
+        let disk = Disk::sim(disk.clone());
         let is_controller = founding::CONTROLLERS.contains(&node);
         let controller = if is_controller { Some(open_controller(node, &disk, boot, now)?) } else { None };
-        let observer = (!is_controller).then(|| Follower {
-            observer: Observer::new(identity.cluster_id, vec![address(1), address(2)]),
-            call: None,
-        });
-        let mut broker = Broker::new(identity, Hosting::open(node, &disk, now.monotonic)?, now.monotonic);
+        let observer = (!is_controller)
+            .then(|| Follower { observer: Observer::new(cluster, vec![address(1), address(2)]), call: None });
+        let hosting = Hosting::open(BrokerId(node), &disk, founding::LOGS, now.monotonic)?;
+        let broker =
+            Broker::new(founding::registration(node, cluster, boot), Timing::default(), hosting, now.monotonic);
+        Ok(Process { observer, ..Process::new(node, controller, broker, boot, now) })
+    }
+
+    /// Continues the process of a node that has founded or found its cluster.
+    pub(crate) fn started(
+        node: Node,
+        parts: StartedNode,
+        disk: &SimDisk,
+        boot: u64,
+        now: Now,
+    ) -> Result<Process, Exit> {
+        let StartedNode { controller, registration, timing } = parts;
+        let hosting = Hosting::open(registration.id, &Disk::sim(disk.clone()), founding::DATA, now.monotonic)?;
+        let membership = Some(Membership::new(registration.cluster_id));
+        let broker = Broker::new(registration, timing, hosting, now.monotonic);
+        Ok(Process { membership, ..Process::new(node, Some(controller), broker, boot, now) })
+    }
+
+    fn new(node: Node, controller: Option<Controller>, mut broker: Broker, boot: u64, now: Now) -> Process {
         if let Some(controller) = &controller {
             broker.apply(controller.quorum().image());
         }
-        Ok(Process {
+        Process {
             node,
             controller,
-            observer,
+            observer: None,
+            membership: None,
             broker,
             calls: Calls(boot << 32),
             asked: BTreeMap::new(),
@@ -134,19 +167,21 @@ impl Process {
             compared: Offset(0),
             joins_at: now.monotonic,
             joins: 0,
-        })
+        }
     }
 
     /// Returns the state of the node in words.
     pub(crate) fn describe(&self, now: Duration) -> String {
         let fenced = if self.broker.life.fenced_from() <= now { "fenced" } else { "serving" };
-        let broker = format!("{fenced}, metadata up to {}", self.broker.image.end().offset);
+        let broker =
+            format!("broker {}, {fenced}, metadata up to {}", self.broker.id(), self.broker.image.end().offset);
         let Some(controller) = &self.controller else { return broker };
         let status = controller.quorum().status();
         let members = |members: &[Replica]| {
-            let members =
-                members.iter().map(|replica| format!("{}/{}", replica.member.node, replica.member.directory.0[0]));
-            members.collect::<Vec<_>>().join(" ")
+            let name = |Replica { member, .. }: &Replica| {
+                format!("{}/{}@{}", member.node, member.directory.0[0], address_of(member))
+            };
+            members.iter().map(name).collect::<Vec<_>>().join(" ")
         };
         let (voters, learners) = (members(&status.voters), members(&status.learners));
         let leader = status.leader.unwrap_or(BrokerId::NONE);
@@ -182,7 +217,15 @@ impl Process {
         out: &mut Outbox,
     ) -> Result<(), Exit> {
         self.broker.hosting.set_time(now.monotonic);
+        if let (Packet::Response(id, response), Some(membership)) = (&packet, &mut self.membership)
+            && membership.receive(*id, response, out)
+        {
+            return Ok(());
+        }
         match packet {
+            Packet::Request(id, request @ (Request::State | Request::Members | Request::Join(_))) => {
+                self.as_member(now.monotonic, out, |membership, own| membership.serve((from, id), request, own));
+            }
             Packet::Quorum(message) => {
                 if let (Some(controller), Ok(message)) = (&mut self.controller, Message::decode(&message.encode())) {
                     // A message for an earlier member is refused.
@@ -195,7 +238,7 @@ impl Process {
             Packet::Request(id, Request::Controller(request)) => self.decide(from, id, request, out),
             Packet::Request(id, Request::Produce(record)) => self.broker.append((from, id), record, out),
             Packet::Request(id, Request::Replicate(request)) => self.broker.serve((from, id), &request, out),
-            Packet::Response(id, Response::Replicate(answer)) => self.broker.fetched(from, id, &answer),
+            Packet::Response(id, Response::Replicate(answer)) => self.broker.fetched(id, &answer),
             Packet::Response(id, Response::Controller(response)) => self.broker.receive(id, &response, now.monotonic),
             Packet::Response(id, Response::Fetch(fetched)) => {
                 let is_expected = |call: &mut (u64, Duration)| call.0 == id;
@@ -203,13 +246,34 @@ impl Process {
                     self.observed(&fetched.answer(), now.monotonic, truth)?;
                 }
             }
-            Packet::Response(_, Response::Produce(_)) => {}
+            Packet::Response(..) => {}
         }
         Ok(())
     }
 
-    fn decide(&mut self, from: Node, id: u64, request: ControllerRequest, out: &mut Outbox) {
+    fn as_member(&mut self, now: Duration, out: &mut Outbox, work: impl FnOnce(&mut Membership, &mut Member<'_>)) {
+        let active = self.active();
+        if let (Some(membership), Some(controller)) = (&mut self.membership, &self.controller) {
+            work(membership, &mut Member { controller, active, now, calls: &mut self.calls, out });
+        }
+    }
+
+    fn decide(&mut self, from: Node, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
         let Some(controller) = &mut self.controller else { return };
+        match &mut request {
+            ControllerRequest::Change(Intent::RegisterBroker(broker)) if broker.id == self.broker.id() => {
+                if from != self.node {
+                    let refusal = Refusal::DuplicateBrokerRegistration(broker.id);
+                    return out.push((from, Packet::Response(id, Response::Controller(Err(refusal.into())))));
+                }
+                // The lock on the data directory proves it.
+                broker.previous_is_gone = true;
+            }
+            ControllerRequest::Change(Intent::AlterPartitions(alterations)) => {
+                planted::pass_checks(alterations, &controller.quorum().image());
+            }
+            _ => {}
+        }
         let ticket = Ticket(self.calls.next());
         if let ControllerRequest::Change(intent) = &request
             && planted::is_broken(Rule::AnswersFollowTheCommit)
@@ -226,7 +290,10 @@ impl Process {
     pub(crate) fn work(&mut self, now: Now, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
         self.broker.hosting.set_time(now.monotonic);
         self.control(now, truth, out)?;
-        self.join(now.monotonic, out);
+        match self.membership {
+            Some(_) => self.as_member(now.monotonic, out, Membership::announce),
+            None => self.join(now.monotonic, out),
+        }
         self.serve(now.monotonic, out);
         self.observe(now.monotonic, truth, out)?;
         let active = self.active();
@@ -240,14 +307,17 @@ impl Process {
         self.broker.replicate(active, &mut self.calls, out)
     }
 
-    /// Returns the active controller as far as the node knows.
+    /// Returns the address of the active controller, as far as the node knows.
     fn active(&self) -> Option<Node> {
-        let active = match (&self.controller, &self.observer) {
-            (Some(controller), _) => controller.quorum().leader(),
-            (_, Some(follower)) => follower.observer.controller().map(|(id, _)| id),
+        match (&self.controller, &self.observer) {
+            (Some(controller), _) if controller.is_active() => Some(self.node),
+            (Some(controller), _) => {
+                let quorum = controller.quorum();
+                quorum.endpoints_of(quorum.leader()?).first().map(|endpoint| Node::from(endpoint.port))
+            }
+            (_, Some(follower)) => follower.observer.controller().map(|(id, _)| id.0),
             _ => None,
-        };
-        active.map(|id| id.0)
+        }
     }
 
     fn control(&mut self, now: Now, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
@@ -258,7 +328,7 @@ impl Process {
         };
         let effects = controller.work(now)?;
         truth.check_active(self.node, controller)?;
-        out.extend(effects.messages.into_iter().map(|message| (message.to().node.0, Packet::Quorum(message))));
+        out.extend(effects.messages.into_iter().map(|message| (address_of(message.to()), Packet::Quorum(message))));
         for (ticket, answer) in effects.answers {
             let (from, id) = self.asked.remove(&ticket).expect("each ticket is answered once");
             out.push((from, Packet::Response(id, Response::Controller(answer))));

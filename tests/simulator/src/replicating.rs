@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use broker::simulated::{Appended, LeaderAnswer, ParkedFetch, PartitionKey};
 use controller::{Answer, Refused, Request as ControllerRequest};
+use host::Rng;
 use metadata::{Intent, Reply};
-use record::{BrokerId, LeaderEpoch};
+use record::LeaderEpoch;
 use wire::messages::fetch::FetchRequest;
 
 use crate::hosting::Hosting;
@@ -21,6 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const CLIENTS_PATIENCE: Duration = Duration::from_secs(5);
 /// The time between two checkpoints of the log directory.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two searches for a log to compact.
+const COMPACTION_INTERVAL: Duration = Duration::from_millis(400);
 
 /// The requests that a broker has sent or received to replicate its partitions.
 #[derive(Default)]
@@ -30,6 +33,7 @@ pub(crate) struct Replicating {
     /// The number and the time of the request to change in-sync sets.
     altering: Option<(u64, Duration)>,
     next_checkpoint: Duration,
+    next_compaction: Duration,
     /// The leader epochs of all partitions, if followers truncate their logs in each new one.
     epochs: BTreeMap<PartitionKey, LeaderEpoch>,
 }
@@ -77,8 +81,8 @@ impl Replicating {
     }
 
     /// Takes the response of a leader.
-    pub(crate) fn fetched(&mut self, hosting: &mut Hosting, from: Node, id: u64, answer: &LeaderAnswer) {
-        hosting.replicas.fetched(BrokerId(from), id, answer);
+    pub(crate) fn fetched(&mut self, hosting: &mut Hosting, id: u64, answer: &LeaderAnswer) {
+        hosting.replicas.fetched(id, answer);
     }
 
     /// Takes the response of a controller. Returns `false` if it belongs to another request.
@@ -108,7 +112,8 @@ impl Replicating {
         }
         for (leader, id, mut request) in hosting.replicas.next_fetches(|| calls.next()) {
             spoil(&mut request);
-            out.push((leader.0, Packet::Request(id, Request::Replicate(request))));
+            let endpoint = hosting.replicas.image().broker(leader).and_then(|leader| leader.endpoints.first());
+            out.extend(endpoint.map(|at| (Node::from(at.port), Packet::Request(id, Request::Replicate(request)))));
         }
         if self.altering.take_if(|(_, sent_at)| now >= *sent_at + PATIENCE).is_some() {
             hosting.replicas.altered(None);
@@ -122,6 +127,10 @@ impl Replicating {
             out.push((node, Packet::Request(id, Request::Controller(request))));
         }
         self.respond(hosting, out);
+        if now >= self.next_compaction {
+            self.next_compaction = now + COMPACTION_INTERVAL;
+            hosting.replicas.compact(&Rng::seeded(now.as_secs()));
+        }
         if now >= self.next_checkpoint {
             self.next_checkpoint = now + CHECKPOINT_INTERVAL;
             hosting.write_checkpoints()?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 /// The faults of one or more simulations, and what their clusters achieved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    faults: BTreeMap<&'static str, u64>,
+    faults: BTreeMap<String, u64>,
     /// The virtual time that the simulations lasted.
     pub duration: Duration,
     /// The number of epochs with an active controller.
@@ -23,18 +23,18 @@ pub struct Report {
 }
 
 impl Report {
-    pub(crate) fn count(&mut self, fault: &'static str) {
-        *self.faults.entry(fault).or_default() += 1;
+    pub(crate) fn count(&mut self, fault: impl Into<String>) {
+        *self.faults.entry(fault.into()).or_default() += 1;
     }
 
     /// Returns how often each fault struck, by name.
-    pub fn faults(&self) -> &BTreeMap<&'static str, u64> {
+    pub fn faults(&self) -> &BTreeMap<String, u64> {
         &self.faults
     }
 
     /// Adds the numbers of another simulation.
     pub fn add(&mut self, other: &Report) {
-        other.faults.iter().for_each(|(fault, count)| *self.faults.entry(fault).or_default() += count);
+        other.faults.iter().for_each(|(fault, count)| *self.faults.entry(fault.clone()).or_default() += count);
         self.duration += other.duration;
         self.epochs += other.epochs;
         self.confirmed += other.confirmed;

@@ -25,6 +25,8 @@ impl fmt::Display for Violation {
 pub(crate) struct Truth {
     /// The active controller of each epoch.
     active: BTreeMap<LeaderEpoch, Node>,
+    /// The number of epochs with an active controller before the latest recovery of the quorum.
+    forgotten_epochs: u64,
     /// The images that nodes had, by their end.
     images: BTreeMap<Offset, Arc<Image>>,
     /// The checksum of each batch in a readable log, by its base offset.
@@ -37,9 +39,17 @@ impl Truth {
         self.images.last_key_value().map(|(_, image)| image)
     }
 
+    /// Forgets all metadata, because a controller continues alone with those that it has.
+    pub(crate) fn forget_metadata(&mut self) {
+        self.forgotten_epochs += self.active.len() as u64;
+        self.active.clear();
+        self.images.clear();
+        self.batches.clear();
+    }
+
     /// Returns the number of epochs that had an active controller.
     pub(crate) fn epochs(&self) -> u64 {
-        self.active.len() as u64
+        self.forgotten_epochs + self.active.len() as u64
     }
 
     /// Checks that an epoch has one active controller.
@@ -64,7 +74,11 @@ impl Truth {
             return Ok(());
         }
         let known = self.images.entry(end).or_insert_with(|| Arc::clone(image));
-        if known == image { Ok(()) } else { Err(Violation(format!("node {node} has other metadata at offset {end}"))) }
+        if Arc::ptr_eq(known, image) || known == image {
+            Ok(())
+        } else {
+            Err(Violation(format!("node {node} has other metadata at offset {end}")))
+        }
     }
 
     /// Checks that all readable logs have the same batches. Returns the end of what was checked.
@@ -89,10 +103,15 @@ impl Truth {
     }
 
     /// Checks that `node` has no replica of a partition whose log it is about to take out of service.
-    pub(crate) fn check_unwanted(&self, node: Node, topic: Uuid, partition: PartitionIndex) -> Result<(), Violation> {
+    pub(crate) fn check_unwanted(
+        &self,
+        node: BrokerId,
+        topic: Uuid,
+        partition: PartitionIndex,
+    ) -> Result<(), Violation> {
         let known = self.newest().and_then(|image| image.topic_by_id(topic));
         match known.and_then(|topic| topic.partition(partition)) {
-            Some(existing) if existing.replicas.contains(&BrokerId(node)) => {
+            Some(existing) if existing.replicas.contains(&node) => {
                 let name = &known.expect("the partition has a topic").name;
                 Err(Violation(format!("node {node} sets the log {name}-{partition} aside, which it needs")))
             }

@@ -4,23 +4,25 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::PartitionKey;
+use broker::simulated::{PartitionKey, StartingNode};
 use controller::Now;
-use host::{Rng, SimDisk};
+use host::{Clock, Disk, Rng, SimClock};
 use metadata::Image;
-use record::{BrokerId, Uuid};
+use record::Uuid;
 
-use crate::broker::Identity;
 use crate::client::Client;
-use crate::committed::{Committed, check_metadata};
+use crate::committed::Committed;
 use crate::faults::Repair;
 use crate::founding::{Founded, NODES};
-use crate::network::Network;
-use crate::packet::{CLIENT, Node, Outbox, Packet};
-use crate::planted::{self, Rule};
+use crate::hosting::is_compacted;
+use crate::keyed::Keyed;
+use crate::machine::{Machine, socket_address};
+use crate::network::{Filters, Network};
+use crate::packet::{CLIENT, Node, Outbox, Packet, RecordContent, Request, Response};
 use crate::process::{Exit, Process};
 use crate::report::Report;
-use crate::stops::Stops;
+use crate::starting::Starter;
+use crate::stops::{Loss, Stops};
 use crate::truth::{Truth, Violation};
 
 /// The time between two turns of an idle process.
@@ -52,25 +54,9 @@ enum Event {
     Ask,
     /// The client writes a record.
     Write,
-    Strike,
+    /// A fault strikes. The number is that of the period of faults, so that none strikes in a later one.
+    Strike(u64),
     Repair(Repair),
-}
-
-/// A machine, with a process on it or without one.
-pub(crate) struct Machine {
-    pub(crate) disk: SimDisk,
-    pub(crate) process: Option<Process>,
-    boot: u64,
-    /// The number of turns of the process, of which every second one ticks the quorum.
-    turns: u64,
-    /// The difference between the wall clock and the true time, in milliseconds.
-    pub(crate) ahead_ms: i64,
-    /// The time until which the process stands still.
-    pub(crate) frozen_until: Duration,
-    /// The time that each piece of work takes, because the disk is slow.
-    pub(crate) slowness: Duration,
-    /// The reason why the last process ended, if that was a failure.
-    pub(crate) failure: String,
 }
 
 /// All that exists in one simulation.
@@ -79,20 +65,26 @@ pub(crate) struct World {
     pub(crate) now: Duration,
     events: BTreeMap<(Duration, u64), Event>,
     sequence: u64,
-    cluster_id: Uuid,
+    /// The number of starts of processes so far.
+    boots: u64,
+    /// The id of the cluster if it was founded before the simulation.
+    founded: Option<Uuid>,
     pub(crate) machines: BTreeMap<Node, Machine>,
     pub(crate) network: Network,
+    pub(crate) filters: Filters,
     pub(crate) client: Client,
     pub(crate) truth: Truth,
     pub(crate) report: Report,
     pub(crate) committed: Committed,
     pub(crate) stops: Stops,
     /// The newest metadata whose partitions were checked.
-    judged: Option<Arc<Image>>,
+    pub(crate) judged: Option<Arc<Image>>,
     /// The last notable events, in words.
     history: VecDeque<String>,
     /// `true` while new faults strike.
     pub(crate) has_faults: bool,
+    /// The number of periods in which faults have struck.
+    fault_periods: u64,
     /// `true` once a controller has lost its copy of the cluster metadata. Losing two of three could lose decisions.
     pub(crate) has_lost_metadata: bool,
     /// `true` while the client sends requests.
@@ -100,24 +92,17 @@ pub(crate) struct World {
 }
 
 impl World {
-    pub(crate) fn new(seed: u64, founded: &Founded) -> World {
-        let machine = |node| Machine {
-            disk: founded.disk(node),
-            process: None,
-            boot: 0,
-            turns: 0,
-            ahead_ms: 0,
-            frozen_until: Duration::ZERO,
-            slowness: Duration::ZERO,
-            failure: String::new(),
-        };
+    /// Creates a world without machines and faults.
+    pub(crate) fn new(seed: u64) -> World {
         let mut world = World {
             rng: Rng::seeded(seed),
             now: Duration::ZERO,
             events: BTreeMap::new(),
             sequence: 0,
-            cluster_id: founded.cluster_id,
-            machines: NODES.map(|node| (node, machine(node))).collect(),
+            boots: 0,
+            founded: None,
+            machines: BTreeMap::new(),
+            filters: Filters::default(),
             network: Network::default(),
             client: Client::default(),
             truth: Truth::default(),
@@ -126,15 +111,49 @@ impl World {
             stops: Stops::default(),
             judged: None,
             history: VecDeque::new(),
-            has_faults: true,
+            has_faults: false,
+            fault_periods: 0,
             has_lost_metadata: false,
             has_requests: true,
         };
-        NODES.for_each(|node| world.after(Duration::from_millis(10 * node as u64), Event::Start(node)));
         world.after(Duration::from_secs(1), Event::Ask);
         world.after(Duration::from_secs(1), Event::Write);
-        world.after(Duration::from_secs(2), Event::Strike);
         world
+    }
+
+    /// Creates a world in which the nodes of a founded cluster start, and faults strike.
+    pub(crate) fn founded(seed: u64, founded: &Founded) -> World {
+        let mut world = World { founded: Some(founded.cluster_id), ..World::new(seed) };
+        for node in NODES {
+            world.machines.insert(node, Machine::new(founded.disk(node), None));
+            world.start_after(Duration::from_millis(10 * node as u64), node);
+        }
+        world.begin_faults(Duration::from_secs(2));
+        world
+    }
+
+    /// Lets faults strike after `delay`, until they are all repaired.
+    pub(crate) fn begin_faults(&mut self, delay: Duration) {
+        self.has_faults = true;
+        self.fault_periods += 1;
+        self.after(delay, Event::Strike(self.fault_periods));
+    }
+
+    /// Returns the addresses of the nodes that belong to the cluster and should run.
+    pub(crate) fn nodes(&self) -> Vec<Node> {
+        let wanted = self.machines.iter().filter(|(_, machine)| !machine.is_off && !machine.is_copy);
+        wanted.map(|(node, _)| *node).collect()
+    }
+
+    pub(crate) fn machine(&mut self, node: Node) -> &mut Machine {
+        self.machines.get_mut(&node).expect("the node exists")
+    }
+
+    /// Returns the addresses of the nodes whose controllers are active.
+    pub(crate) fn active(&self) -> impl Iterator<Item = Node> {
+        let is_active = |process: &Process| process.controller.as_ref().is_some_and(|one| one.is_active());
+        let active = self.machines.iter().filter(move |(_, machine)| machine.process.as_ref().is_some_and(is_active));
+        active.map(|(node, _)| *node)
     }
 
     /// Remembers an event, in case the simulation ends with a violation.
@@ -150,8 +169,7 @@ impl World {
         let mut lines: Vec<String> = self.history.iter().cloned().collect();
         lines.push(format!("{:>7.3} s  violation", self.now.as_secs_f64()));
         for (node, machine) in &self.machines {
-            let state = machine.process.as_ref().map_or("down".to_owned(), |process| process.describe(self.now));
-            lines.push(format!("    node {node}: {state}"));
+            lines.push(format!("    node {node}: {}", machine.describe(self.now)));
         }
         Violation(format!("{violation}\n{}", lines.join("\n")))
     }
@@ -188,60 +206,72 @@ impl World {
                 Some(pause) => self.after(pause, Event::Arrive { from, to, packet }),
                 None => self.let_work(to, Some((from, *packet)))?,
             },
-            Event::Turn { node, boot } if self.machines[&node].boot == boot => match self.frozen_for(node) {
-                Some(pause) => self.after(pause, Event::Turn { node, boot }),
-                None => {
-                    self.tick(node);
-                    self.let_work(node, None)?;
-                    self.after(TURN, Event::Turn { node, boot });
+            Event::Turn { node, boot } if self.machines.get(&node).is_some_and(|at| at.boot == boot && at.runs()) => {
+                match self.frozen_for(node) {
+                    Some(pause) => self.after(pause, Event::Turn { node, boot }),
+                    None => {
+                        self.tick(node);
+                        self.let_work(node, None)?;
+                        self.after(TURN, Event::Turn { node, boot });
+                    }
                 }
-            },
+            }
             Event::Turn { .. } => {}
             Event::Start(node) => self.start(node)?,
-            Event::Ask if self.has_requests => {
+            Event::Ask => {
                 self.ask();
                 let pause = Duration::from_millis(20 + self.rng.below(300));
                 self.after(pause, Event::Ask);
             }
-            Event::Strike if self.has_faults => {
+            Event::Strike(period) if self.has_faults && period == self.fault_periods => {
                 self.strike();
                 let pause = Duration::from_millis(200 + self.rng.below(2_500));
-                self.after(pause, Event::Strike);
+                self.after(pause, Event::Strike(period));
             }
-            Event::Write if self.has_requests => {
+            Event::Strike(_) => {}
+            Event::Write => {
                 self.write();
                 let pause = Duration::from_millis(1 + self.rng.below(WRITE_PAUSE_MS));
                 self.after(pause, Event::Write);
             }
-            Event::Ask | Event::Strike | Event::Write => {}
             Event::Repair(repair) => self.repair(repair),
         }
         Ok(())
     }
 
     fn ask(&mut self) {
-        let Some(image) = self.truth.newest().cloned() else { return };
-        if let Some((to, packet)) = self.client.ask(&self.rng, &image, self.has_faults) {
-            self.send(CLIENT, vec![(to, packet)]);
-        }
+        let Some(image) = self.truth.newest().cloned().filter(|_| self.has_requests) else { return };
+        let active = self.active().next();
+        let request = match self.founded {
+            Some(_) => self.client.ask(&self.rng, &image, self.has_faults),
+            None => active.and_then(|active| Some((active, self.client.ask_modestly(&self.rng, &image)?))),
+        };
+        self.send(CLIENT, request.into_iter().collect());
     }
 
     fn write(&mut self) {
-        let Some(image) = self.truth.newest().cloned() else { return };
-        if let Some((to, packet)) = self.client.write(&self.rng, &image) {
-            self.send(CLIENT, vec![(to, packet)]);
-        }
+        let Some(image) = self.truth.newest().cloned().filter(|_| self.has_requests) else { return };
+        let request = match self.founded.is_none() && self.rng.below(3) > 0 {
+            true => self.client.write_keyed(&self.rng, &image, self.now),
+            false => self.client.write(&self.rng, &image),
+        };
+        self.send(CLIENT, request.into_iter().collect());
     }
 
-    /// Writes a record to a partition that `leader` leads.
-    pub(crate) fn write_to(&mut self, leader: Node, key: PartitionKey) {
-        let packet = self.client.write_to(key, self.rng.next_u64());
-        self.send(CLIENT, vec![(leader, packet)]);
+    /// Writes a record to a partition of `topic`, if the partition has a leader.
+    pub(crate) fn write_to(&mut self, image: &Image, topic: &str, key: PartitionKey) {
+        let value = self.rng.next_u64();
+        let content = match is_compacted(topic) {
+            true => RecordContent::Keyed(Keyed::Value { key: 0, value: Some(value), transaction: None }),
+            false => RecordContent::Plain(value),
+        };
+        let request = self.client.write_to(image, key, content);
+        self.send(CLIENT, request.into_iter().collect());
     }
 
     /// Returns the time for which a process still stands still; `None` if it runs.
     fn frozen_for(&self, node: Node) -> Option<Duration> {
-        let until = self.machines[&node].frozen_until;
+        let until = self.machines.get(&node)?.frozen_until;
         (until > self.now).then(|| until - self.now)
     }
 
@@ -256,8 +286,8 @@ impl World {
     /// Lets a process take a message and do what is due.
     fn let_work(&mut self, node: Node, message: Option<(Node, Packet)>) -> Result<(), Violation> {
         let now = self.now_of(node);
-        let machine = self.machines.get_mut(&node).expect("the node exists");
-        let Some(process) = &mut machine.process else { return Ok(()) };
+        let Some(machine) = self.machines.get_mut(&node) else { return Ok(()) };
+        let Some(process) = &mut machine.process else { return self.let_search(node, message) };
         let (mut out, is_data) = (Outbox::new(), message.as_ref().is_some_and(|(_, packet)| packet.is_data()));
         let received = match message {
             Some((from, packet)) => process.receive(from, packet, now, &mut self.truth, &mut out),
@@ -274,29 +304,70 @@ impl World {
         }
         self.send(node, out);
         self.check_replicas(node)?;
-        match worked {
-            Ok(()) => Ok(()),
-            Err(Exit::Wrong(violation)) => Err(violation),
-            Err(Exit::Stopped) => self.finish(node),
-            Err(Exit::Crashed(failure)) => {
-                self.fail(node, failure);
-                Ok(())
+        worked.or_else(|exit| self.end(node, exit))
+    }
+
+    /// Lets a process that has no cluster yet take a message and do what is due.
+    fn let_search(&mut self, node: Node, message: Option<(Node, Packet)>) -> Result<(), Violation> {
+        let (now, mut out) = (self.now_of(node), Outbox::new());
+        let machine = self.machine(node);
+        let Some(starter) = &mut machine.starter else {
+            if let Some((from, Packet::Request(id, Request::State))) = message {
+                self.send(node, vec![(from, Packet::Response(id, Response::Refused))]);
             }
+            return Ok(());
+        };
+        let received = message.map_or(Ok(()), |(from, packet)| starter.receive(from, packet, now.monotonic, &mut out));
+        let worked = received.and_then(|()| starter.work(now.monotonic, &mut out));
+        let opened = match starter.place() {
+            Some(place) if worked.is_ok() => {
+                let starter = machine.starter.take().expect("the process has just found its place");
+                let clock = SimClock::at(now.unix_ms - now.monotonic.as_millis() as i64);
+                clock.advance(now.monotonic);
+                let parts = starter.node.open(place, &Clock::sim(clock)).map_err(Exit::from);
+                let process = parts.and_then(|parts| Process::started(node, parts, &machine.disk, machine.boot, now));
+                process.map(|process| self.run(node, process))
+            }
+            _ => worked,
+        };
+        self.send(node, out);
+        opened.or_else(|exit| self.end(node, exit))
+    }
+
+    fn run(&mut self, node: Node, process: Process) {
+        let id = process.broker.id();
+        self.note(&format!("node {node} starts as broker {id}"));
+        let machine = self.machine(node);
+        (machine.process, machine.id) = (Some(process), Some(id));
+    }
+
+    fn end(&mut self, node: Node, exit: Exit) -> Result<(), Violation> {
+        match exit {
+            Exit::Wrong(violation) => return Err(violation),
+            Exit::Stopped => self.finish(node),
+            Exit::Refused(reason) if !self.machines[&node].is_copy => {
+                return Err(Violation(format!("node {node} ends itself: {reason}")));
+            }
+            Exit::Crashed(failure) | Exit::Refused(failure) => self.fail(node, failure),
         }
+        Ok(())
     }
 
     fn now_of(&self, node: Node) -> Now {
         let ms = i64::try_from(self.now.as_millis()).expect("simulations are short");
-        Now { monotonic: self.now, unix_ms: BEGINNING_MS + ms + self.machines[&node].ahead_ms }
+        Now {
+            monotonic: self.now,
+            unix_ms: BEGINNING_MS + ms + self.machines.get(&node).map_or(0, |machine| machine.ahead_ms),
+        }
     }
 
-    fn send(&mut self, from: Node, out: Outbox) {
+    pub(crate) fn send(&mut self, from: Node, out: Outbox) {
         for (to, packet) in out {
-            if to != CLIENT && !self.machines.contains_key(&to) {
-                // Nobody has this address.
-                continue;
+            let mut delays = Vec::new();
+            if to == CLIENT || self.machines.contains_key(&to) {
+                delays = self.network.delays(&self.rng, from, to, &packet);
+                self.filters.apply(&self.rng, (from, to), &packet, &mut delays);
             }
-            let delays = self.network.delays(&self.rng, from, to, &packet);
             let sender = self.machines.get_mut(&from).and_then(|machine| machine.process.as_mut());
             if let (Packet::Quorum(message), Some(process)) = (&packet, sender) {
                 process.report(message, !delays.is_empty());
@@ -307,121 +378,95 @@ impl World {
         }
     }
 
-    /// Starts a process, unless the machine has one.
+    /// Starts a process, unless the machine has one or must stay without one.
     fn start(&mut self, node: Node) -> Result<(), Violation> {
         let now = self.now_of(node);
-        let machine = self.machines.get_mut(&node).expect("the node exists");
-        if machine.process.is_some() {
+        let Some(machine) = self.machines.get_mut(&node).filter(|machine| !machine.runs() && !machine.is_off) else {
             return Ok(());
-        }
-        machine.boot += 1;
-        let boot = machine.boot;
-        let is_new = !planted::is_broken(Rule::EachProcessRegistersAnew);
-        let mut incarnation = [node as u8; 16];
-        incarnation[8..].copy_from_slice(&(if is_new { boot } else { 0 }).to_be_bytes());
-        let identity = Identity { node, cluster_id: self.cluster_id, incarnation: Uuid(incarnation) };
-        match Process::start(identity, &machine.disk, boot, now) {
-            Ok(process) => {
-                machine.process = Some(process);
-                self.note(&format!("node {node} starts"));
-                self.after(Duration::ZERO, Event::Turn { node, boot });
-                Ok(())
+        };
+        self.boots += 1;
+        let boot = self.boots;
+        machine.boot = boot;
+        let started = match &machine.settings {
+            Some(settings) => {
+                let (disk, rng) = (Disk::sim(machine.disk.clone()), Rng::seeded(self.rng.next_u64()));
+                let starting = StartingNode::new(disk, &settings.sources(node), socket_address(node), rng);
+                starting.map(|starting| machine.starter = Some(Starter::new(starting, boot))).map_err(Exit::from)
             }
-            Err(Exit::Wrong(violation)) => Err(violation),
-            Err(Exit::Crashed(failure)) => {
-                self.fail(node, failure);
-                Ok(())
+            None => {
+                let cluster = self.founded.expect("only the nodes of a founded cluster have no settings");
+                Process::founded(node, cluster, &machine.disk, boot, now).map(|process| self.run(node, process))
             }
-            Err(Exit::Stopped) => Err(Violation(format!("node {node} stopped before it had started"))),
-        }
+        };
+        self.after(Duration::ZERO, Event::Turn { node, boot });
+        started.or_else(|exit| self.end(node, exit))
     }
 
-    /// Ends a process whose disk has failed.
+    /// Ends a process that can't go on.
     fn fail(&mut self, node: Node, failure: String) {
-        self.report.count("process ended by its disk");
+        self.report.count("process ended by a failure");
         self.note(&format!("node {node} ends: {failure}"));
-        self.machines.get_mut(&node).expect("the node exists").failure = failure;
+        self.machine(node).failure = failure;
         self.crash(node);
     }
 
     /// Ends a process that was asked to stop, in order.
-    fn finish(&mut self, node: Node) -> Result<(), Violation> {
-        let machine = self.machines.get_mut(&node).expect("the node exists");
-        let process = machine.process.take().expect("a process has stopped");
-        let epoch = process.broker.image.broker(BrokerId(node)).map(|broker| broker.epoch);
+    fn finish(&mut self, node: Node) {
+        let process = self.machine(node).process.take().expect("a process has stopped");
+        let epoch = process.broker.image.broker(process.broker.id()).map(|broker| broker.epoch);
         if process.broker.hosting.close(epoch).is_err() {
-            self.note_stop(node, false);
+            self.note_stop(node, Loss::Nothing);
         }
         self.start_after_a_while(node);
-        Ok(())
     }
 
     /// Kills a process. The page cache survives.
     pub(crate) fn crash(&mut self, node: Node) {
-        let machine = self.machines.get_mut(&node).expect("the node exists");
-        machine.process = None;
+        let machine = self.machine(node);
+        (machine.process, machine.starter) = (None, None);
         machine.disk = machine.disk.fork_after_process_crash();
-        self.note_stop(node, false);
+        self.note_stop(node, Loss::Nothing);
         self.start_after_a_while(node);
     }
 
-    /// Returns whether all records survive the sudden end of the process on `node`, or of its machine if the disk `loses` something.
-    pub(crate) fn is_survived(&self, node: Node, loses: bool) -> bool {
-        self.truth.newest().is_none_or(|image| self.stops.are_survived(image, node, loses))
+    /// Returns whether all records survive the sudden end of the process on `node`.
+    pub(crate) fn is_survived(&self, node: Node, loss: Loss) -> bool {
+        let known = self.truth.newest().zip(self.machines[&node].id);
+        known.is_none_or(|(image, id)| self.stops.are_survived(image, id, loss))
     }
 
     /// Notes the sudden end of a process.
-    pub(crate) fn note_stop(&mut self, node: Node, loses: bool) {
-        let Some(image) = self.truth.newest() else { return };
-        let lost = self.stops.note(image, node, loses);
-        self.report.given_up += lost.len() as u64;
-        self.committed.given_up.extend(lost);
+    pub(crate) fn note_stop(&mut self, node: Node, loss: Loss) {
+        let machine = &self.machines[&node];
+        let Some((image, id)) = self.truth.newest().zip(machine.id).filter(|_| !machine.is_copy) else { return };
+        let lost = self.stops.note(image, id, loss);
+        self.give_up(lost);
     }
 
-    /// Checks the invariants of replication (KIP-966) after `node` has worked.
-    fn check_replicas(&mut self, node: Node) -> Result<(), Violation> {
-        let process = self.machines.get_mut(&node).and_then(|machine| machine.process.as_mut());
-        let Some(process) = process else { return Ok(()) };
-        let mut changed = self.committed.check(node, &mut process.broker.hosting)?;
-        let Some(image) = self.truth.newest().cloned() else { return Ok(()) };
-        if self.judged.as_ref().is_none_or(|judged| judged.end() != image.end()) {
-            let before = self.judged.replace(Arc::clone(&image));
-            check_metadata(before.as_deref(), &image)?;
-            let epoch = |node| self.machines.get(&node)?.process.as_ref()?.broker.life.epoch();
-            self.stops.forget(&image, epoch);
-            let topics = image.topics().iter();
-            changed = topics.flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id, index))).collect();
-        }
-        changed.iter().try_for_each(|key| self.check_members(&image, key))
+    /// Forgets all decisions, because a controller continues alone with those that it has. Returns the newest metadata before.
+    pub(crate) fn forget_metadata(&mut self) -> Arc<Image> {
+        let newest = Arc::clone(self.truth.newest().expect("the cluster has metadata"));
+        self.truth.forget_metadata();
+        self.client.forget_decisions();
+        self.judged = None;
+        // The messages that are under way belong to connections of processes that have ended.
+        self.events.retain(|_, event| !matches!(event, Event::Arrive { .. }));
+        newest
     }
 
-    /// Checks that all replicas which are in sync, or may lead, have the committed records of a partition.
-    fn check_members(&self, image: &Image, key: &PartitionKey) -> Result<(), Violation> {
-        let Some(topic) = image.topic_by_id(key.0).filter(|_| !self.committed.given_up.contains(key)) else {
-            return Ok(());
-        };
-        let partition = topic.partition(key.1).expect("partitions are never removed");
-        for id in partition.isr.iter().chain(partition.elr()) {
-            let Some(process) = &self.machines[&id.0].process else { continue };
-            let registered = image.broker(*id).map(|broker| broker.epoch);
-            // A process that has not registered yet is out of sync as soon as it does.
-            let is_registered = registered.is_some() && process.broker.life.epoch() == registered;
-            let Some(replica) = process.broker.hosting.replicas.partition(*key).filter(|_| is_registered) else {
-                continue;
-            };
-            let (end, committed) = (replica.reader().end().offset, self.committed.end(key));
-            if end < committed {
-                return Err(Violation(format!(
-                    "node {id} may lead {}-{}, but ends at {end} and lacks committed records up to {committed}",
-                    topic.name, key.1
-                )));
-            }
+    /// Promises nothing for the present records of these partitions.
+    pub(crate) fn give_up(&mut self, partitions: Vec<PartitionKey>) {
+        for key in partitions {
+            self.report.given_up += u64::from(self.committed.given_up.insert(key));
         }
-        Ok(())
     }
 
     pub(crate) fn start_after_a_while(&mut self, node: Node) {
         let pause = Duration::from_millis(10 + self.rng.below(1_000) * self.rng.below(7));
+        self.start_after(pause, node);
+    }
+
+    pub(crate) fn start_after(&mut self, pause: Duration, node: Node) {
         self.after(pause, Event::Start(node));
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
-use ottla_simulator::{Report, Rule, simulate, without};
+use ottla_simulator::{Operation, Report, Rule, Violation, operate, simulate, without};
 
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
@@ -63,6 +63,18 @@ fn first_seed(rule: Rule) -> u64 {
         Rule::OnlyTheActiveControllerServesTheLog | Rule::ForgottenBrokersRegisterAgain => 24,
         Rule::FetchesBelongToOneEpoch => 62,
         Rule::ALostDirectoryMakesANewMember => 130,
+        _ => 1,
+    }
+}
+
+/// Simulates a cluster that meets what `rule` protects it from.
+fn put_to_the_test(rule: Rule, seed: u64) -> Result<Report, Violation> {
+    match rule {
+        Rule::OnlyThePresentLeaderAlters | Rule::AlterationsNameThePresentState => {
+            operate(seed, Some(Operation::Faults))
+        }
+        Rule::RestartedBrokersDoNotJoin => operate(seed, Some(Operation::DelayAlterations)),
+        _ => simulate(seed),
     }
 }
 
@@ -74,11 +86,11 @@ fn every_rule_is_needed() {
             let first = first_seed(*rule);
             let seeds = first..first + 3_000;
             let found = without(*rule, || {
-                seeds.into_iter().find_map(|seed| simulate(seed).err().map(|violation| (seed, violation)))
+                seeds.into_iter().find_map(|seed| put_to_the_test(*rule, seed).err().map(|violation| (seed, violation)))
             });
             let (seed, violation) = found.unwrap_or_else(|| panic!("nobody notices that {rule:?} is broken"));
             println!("{rule:?}: seed {seed}: {}", violation.0.lines().next().unwrap_or_default());
-            let kept = simulate(seed);
+            let kept = put_to_the_test(*rule, seed);
             assert!(kept.is_ok(), "seed {seed} ends with a violation although no rule is broken: {kept:?}");
         }
     };

@@ -109,11 +109,11 @@ impl Leaders {
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
-    pub(super) fn fetched(&mut self, copier: &Copier, leader: BrokerId, number: u64, answer: &LeaderAnswer) {
+    pub(super) fn fetched(&mut self, copier: &Copier, number: u64, answer: &LeaderAnswer) {
         let now = copier.clock().monotonic();
-        let Some(leader) = self.0.get_mut(&leader) else { return };
+        let mut lanes = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.newcomers]);
         let is_awaited = |lane: &&mut Lane| lane.call.is_some_and(|(awaited, _)| awaited == number);
-        let Some(lane) = [&mut leader.main, &mut leader.newcomers].into_iter().find(is_awaited) else { return };
+        let Some(lane) = lanes.find(is_awaited) else { return };
         lane.call = None;
         let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);
         let response: FetchResponse<'_> =

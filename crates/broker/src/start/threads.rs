@@ -225,7 +225,7 @@ fn start_source(
 }
 
 /// Returns the times of the broker's heartbeats and registrations.
-fn timing(config: &Config) -> Timing {
+pub fn timing(config: &Config) -> Timing {
     let times = &config.cluster.times;
     Timing {
         heartbeat_interval: times.heartbeat_interval,

@@ -1,0 +1,189 @@
+//! The start of a simulated node: its settings, its data directory and its controller are opened as `start.rs` opens them.
+
+use std::net::SocketAddr;
+
+use config::{Config, NamedNode, Sources};
+use controller::Controller;
+use host::{Clock, Disk, Rng};
+use metadata::decide::RegisterBroker;
+use metadata::{Image, Voter, VoterEndpoint};
+use observer::Timing;
+use quorum::Status;
+use record::{BrokerId, Uuid};
+
+use crate::newcomers::Newcomers;
+use crate::node::random_id;
+use crate::start::address::endpoints_for_nodes;
+use crate::start::beginning::Beginning;
+use crate::start::directories::Directories;
+use crate::start::founding::{self, Membership, Named, NodeState, Starting, Step};
+use crate::start::joining::{Address, JoinError, Joining, PROTOCOL_VERSIONS};
+use crate::start::source::{self, MetadataSource};
+use crate::start::{StartError, identity, registration, threads};
+use crate::voters;
+
+/// A node that has its settings and its data directory, and looks for its cluster.
+pub struct StartingNode {
+    disk: Disk,
+    rng: Rng,
+    config: Config,
+    directories: Directories,
+    address: SocketAddr,
+    starting: Starting,
+    /// The `directory.id` in the data directory; `None` if the directory is empty.
+    stored_id: Option<Uuid>,
+    /// `true` if the node has founded a cluster, but was interrupted before it marked its directory.
+    has_founded: bool,
+}
+
+/// The parts of a node that has its place in a cluster.
+pub struct StartedNode {
+    /// The controller, which takes part in the quorum.
+    pub controller: Controller,
+    /// The registration of the node's broker.
+    pub registration: RegisterBroker,
+    /// The times of the broker's heartbeats.
+    pub timing: Timing,
+}
+
+/// The request of a node to join a cluster.
+#[derive(Clone, Debug)]
+pub struct JoinRequest {
+    cluster: Uuid,
+    id: Option<BrokerId>,
+    directories: Vec<Uuid>,
+    endpoint: VoterEndpoint,
+}
+
+/// The nodes that an active controller has taken into the cluster.
+#[derive(Default)]
+pub struct Admissions(Newcomers);
+
+impl StartingNode {
+    /// Reads the settings and takes the data directory of a node that listens at `address`.
+    ///
+    /// # Errors
+    /// The settings are invalid, or the directory can't be used.
+    pub fn new(disk: Disk, sources: &Sources, address: SocketAddr, rng: Rng) -> Result<StartingNode, StartError> {
+        let config = Config::load(sources)?.config;
+        let directories = Directories::take(&disk, &config, false)?;
+        let dir = &config.metadata_dir;
+        let (stored, stored_id) = (identity::membership(&disk, dir)?, identity::stored_id(&disk, dir)?);
+        let has_begun = identity::has_begun(&disk, dir)?;
+        let named = |node: &NamedNode| Named {
+            address: node.address.to_string(),
+            id: node.id,
+            state: match node.address.to_string() == address.to_string() {
+                true => NodeState::Itself,
+                false => NodeState::Unreachable("not asked yet".to_owned()),
+            },
+        };
+        let starting = Starting {
+            stored,
+            data_dir: dir.display().to_string(),
+            node_id: config.cluster.node_id,
+            directory: stored_id.filter(|_| stored.is_some() && !has_begun).unwrap_or_else(|| random_id(&rng)),
+            roles: config.cluster.roles,
+            named: config.cluster.named.iter().map(named).collect(),
+        };
+        let has_founded = stored.is_none() && has_begun;
+        Ok(StartingNode { disk, rng, config, directories, address, starting, stored_id, has_founded })
+    }
+
+    /// Returns the facts from which the node decides. The caller stores the answers of the named nodes there.
+    pub fn facts(&mut self) -> &mut Starting {
+        &mut self.starting
+    }
+
+    /// Returns the next step of the node.
+    ///
+    /// # Errors
+    /// The settings contradict the data directory or the named nodes.
+    pub fn decide(&self) -> Result<Step, StartError> {
+        if self.has_founded { Ok(Step::Found) } else { Ok(founding::decide(&self.starting)?) }
+    }
+
+    /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it expects to
+    /// found the cluster.
+    pub fn state(&self, founder: Option<Uuid>) -> NodeState {
+        NodeState::Empty { id: self.starting.own_id(), directory: self.starting.directory, founder }
+    }
+
+    /// Returns the request with which this node joins `cluster`.
+    pub fn join_request(&self, cluster: Uuid) -> JoinRequest {
+        let own = endpoints_for_nodes(&self.config, &[self.address]).remove(0);
+        JoinRequest {
+            cluster,
+            id: self.starting.own_id(),
+            directories: std::iter::once(self.starting.directory).chain(self.stored_id).collect(),
+            endpoint: VoterEndpoint { listener: own.listener, host: own.host, port: own.port },
+        }
+    }
+
+    /// Sets the metadata of a node aside that the quorum no longer knows, so that it can join again as `node`.
+    ///
+    /// # Errors
+    /// The disk has failed.
+    pub fn begin_anew(&mut self, node: BrokerId) -> Result<(), StartError> {
+        let dir = &self.config.metadata_dir;
+        self.starting.node_id = Some(node);
+        quorum::begin_anew(&self.disk, &dir.join(identity::METADATA), node, self.starting.directory)?;
+        let set_aside = controller::MetadataLog::set_aside(&self.disk, dir);
+        set_aside.map_err(|source| StartError::DataDir { path: dir.clone(), source })
+    }
+
+    /// Opens the cluster metadata as the member `membership`, or as the founder of a new cluster without one.
+    ///
+    /// # Errors
+    /// The disk has failed, or the data belong to another node.
+    pub fn open(mut self, membership: Option<Membership>, clock: &Clock) -> Result<StartedNode, StartError> {
+        let own_id = membership.map(|member| member.node).or(self.starting.own_id());
+        let beginning = Beginning {
+            node: own_id.unwrap_or(self.config.node_id),
+            cluster: membership.map(|member| member.cluster),
+            directory: self.starting.directory,
+            controllers: Vec::new(),
+            names_others: self.starting.names_others(),
+            only_follows: false,
+            continues_kafka: false,
+        };
+        self.config.node_id = beginning.node;
+        let (config, addresses) = (&self.config, [self.address]);
+        let joined =
+            source::open((&self.disk, config, &self.rng, clock), &beginning, &mut self.directories, &addresses)?;
+        let MetadataSource::Controller { controller, .. } = joined.source else {
+            unreachable!("only nodes under Apache Kafka's controllers have none of their own")
+        };
+        let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
+        Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config) })
+    }
+}
+
+impl Admissions {
+    /// Decides whether the cluster takes a node. Returns the member that the quorum must add.
+    ///
+    /// # Errors
+    /// The reason why the cluster doesn't take the node.
+    pub fn admit(
+        &self,
+        request: &JoinRequest,
+        (image, quorum): (&Image, &Status),
+        now: std::time::Duration,
+    ) -> Result<Voter, JoinError> {
+        let joining = Joining {
+            cluster: Some(request.cluster),
+            id: request.id,
+            directories: &request.directories,
+            address: Address { host: &request.endpoint.host, port: request.endpoint.port },
+            is_on_this_machine: false,
+            has_tls: false,
+            members_use_tls: false,
+            demands_login: false,
+            members_log_in: false,
+            protocol_version: *PROTOCOL_VERSIONS.end(),
+        };
+        let node = self.0.admit(&joining, image, quorum, now)?;
+        let endpoints = vec![request.endpoint.clone()];
+        Ok(Voter { node, directory: request.directories[0], endpoints, kraft_versions: voters::MAY_VOTE })
+    }
+}

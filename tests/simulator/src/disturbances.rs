@@ -1,0 +1,99 @@
+//! Load and faults that hit one part of a cluster, after which the other parts must not be taken for dead or for healthy.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use controller::Request as ControllerRequest;
+use metadata::Intent;
+use metadata::decide::CreateTopics;
+
+use crate::client::creation;
+use crate::health::partitions;
+use crate::hosting::MAX_LAG;
+use crate::packet::{CLIENT, Node, Packet, Request};
+use crate::truth::Violation;
+use crate::world::World;
+
+/// The duration of a storm of requests.
+const STORM: Duration = Duration::from_secs(6);
+
+/// Keeps the active controller busy. It must stay active, and fence nobody.
+pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
+    let (active, before) = world.quorum().expect("a healthy cluster has an active controller");
+    world.watch(STORM, |world| {
+        let validation = CreateTopics { validate_only: true, ..creation(&world.rng, "storm", 1, 1) };
+        let request = Request::Controller(ControllerRequest::Change(Intent::CreateTopics(validation)));
+        world.send(CLIENT, vec![(active, Packet::Request(0, request)); 4]);
+        if world.quorum().is_none_or(|(_, status)| status.epoch != before.epoch) {
+            return Err(format!("requests of clients have deposed the controller on node {active}"));
+        }
+        fences_nobody(world, None)
+    })
+}
+
+/// Lets the active controller lose its majority for some seconds. No broker on another node may be fenced for that.
+pub(crate) fn lose_majority(world: &mut World) -> Result<(), Violation> {
+    // The next controller has followed another one, long ago.
+    let (first, _) = world.quorum().expect("a healthy cluster has an active controller");
+    world.stop(first)?;
+    world.wait(Duration::from_secs(3))?;
+    world.resume(first);
+    world.heal()?;
+    world.wait(Duration::from_secs(6))?;
+    let (active, _) = world.quorum().expect("a healthy cluster has an active controller");
+    world.note(&format!("node {active} loses its majority"));
+    for cuts_quorum in [true, false] {
+        world.filters.cuts_quorum = cuts_quorum;
+        world.watch(Duration::from_secs(3), |world| fences_nobody(world, Some(active)))?;
+    }
+    Ok(())
+}
+
+fn fences_nobody(world: &World, but: Option<Node>) -> Result<(), String> {
+    let image = world.truth.newest().expect("the cluster has metadata");
+    let is_fenced = |node: &Node| world.machines[node].id.and_then(|id| image.broker(id)).is_none_or(|one| one.fenced);
+    let fenced = world.nodes().into_iter().filter(|node| Some(*node) != but).find(is_fenced);
+    fenced.map_or(Ok(()), |node| Err(format!("the healthy node {node} is fenced")))
+}
+
+/// Loses all fetches of the nodes but `spared`. A follower that leaves an in-sync set for that must stay out.
+pub(crate) fn silence_followers(world: &mut World, spared: Node) -> Result<(), Violation> {
+    world.filters.silent_followers = world.nodes().into_iter().filter(|node| *node != spared).collect();
+    let (leader, mut out) = (world.machine(spared).id, BTreeSet::new());
+    // Fetches that were under way arrive.
+    world.wait(MAX_LAG / 2)?;
+    world.watch(MAX_LAG * 3, |world| {
+        let image = world.truth.newest().expect("the cluster has metadata");
+        for (key, topic, partition) in partitions(image).filter(|(.., partition)| partition.leader == leader) {
+            if let Some(id) = partition.isr.iter().find(|id| out.contains(&(key, **id))) {
+                return Err(format!("node {id} is in sync for {}-{} again without a fetch", topic.name, key.1));
+            }
+            out.extend(partition.replicas.iter().filter(|id| !partition.isr.contains(id)).map(|id| (key, *id)));
+        }
+        Ok(())
+    })?;
+    world.filters.silent_followers.clear();
+    Ok(())
+}
+
+/// Holds back the requests that take the followers on `node` into in-sync sets, until the node has lost its disk and is back.
+pub(crate) fn delay_alterations(world: &mut World, node: Node) -> Result<(), Violation> {
+    world.stop(node)?;
+    world.wait(MAX_LAG * 2)?;
+    world.filters.held = Some(Vec::new());
+    world.resume(node);
+    world.until(|world| world.serves(node))?;
+    world.wait(Duration::from_secs(1))?;
+    world.switch_off(node);
+    world.replace_disk(node);
+    world.filters.silent_followers.insert(node);
+    world.resume(node);
+    world.until(|world| world.serves(node))?;
+    world.wait(Duration::from_secs(1))?;
+    for (from, to, packet) in world.filters.held.take().unwrap_or_default() {
+        world.send(from, vec![(to, packet)]);
+    }
+    world.wait(Duration::from_secs(1))?;
+    world.filters.silent_followers.clear();
+    Ok(())
+}

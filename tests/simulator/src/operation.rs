@@ -1,0 +1,73 @@
+//! The things that happen to a cluster in the hands of its operator.
+
+/// An event in the life of a cluster. The cluster must get through each one without more help than docs/cluster.md asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Operation {
+    /// The cluster grows from one node, and the second node is down while the third one joins.
+    GrowBesideDeadNode,
+    /// The cluster grows from one node, and the nodes of its third rack come last.
+    GrowOverRacks,
+    /// Five nodes that name each other in `controller.quorum.voters` found the cluster.
+    NameFiveVoters,
+    /// A node joins, or one is drained, stopped and removed.
+    JoinOrLeave,
+    /// A node gets an empty disk.
+    ReplaceDisk,
+    /// A node gets an older snapshot of its disk.
+    RestoreDisk,
+    /// A copy of a running node's disk starts on another machine.
+    CloneDisk,
+    /// A node moves to another address, and the old machine starts again later.
+    MoveNode,
+    /// All nodes move to other addresses at once.
+    MoveAll,
+    /// All processes are killed or all machines lose power. One node may return with an empty or an older disk.
+    AllDie,
+    /// All processes are killed or all machines lose power, and one node returns much later than the others.
+    AllDieAndOneIsLate,
+    /// A node is away for longer than `delete.retention.ms`.
+    LongAbsence,
+    /// A controller that has missed decisions continues alone (`ottla cluster recover`), and the other nodes return to it.
+    Recover,
+    /// Clients keep the active controller busy.
+    Storm,
+    /// The active controller loses its majority for some seconds.
+    LoseMajority,
+    /// The followers on all nodes but one reach the controllers, but not their leaders.
+    SilenceFollowers,
+    /// Requests to change in-sync sets are held back while a follower loses its disk.
+    DelayAlterations,
+    /// Random faults strike.
+    Faults,
+}
+
+impl Operation {
+    /// The operations with which a cluster may begin.
+    pub const BEGINNINGS: [Operation; 3] =
+        [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters];
+
+    /// The operations on a cluster that runs.
+    pub const LATER: [Operation; 15] = [
+        Operation::JoinOrLeave,
+        Operation::ReplaceDisk,
+        Operation::RestoreDisk,
+        Operation::CloneDisk,
+        Operation::MoveNode,
+        Operation::MoveAll,
+        Operation::AllDie,
+        Operation::AllDieAndOneIsLate,
+        Operation::LongAbsence,
+        Operation::Recover,
+        Operation::Storm,
+        Operation::LoseMajority,
+        Operation::SilenceFollowers,
+        Operation::DelayAlterations,
+        Operation::Faults,
+    ];
+
+    /// Returns whether random faults may strike during the operation.
+    pub(crate) fn meets_faults(self) -> bool {
+        use Operation::*;
+        matches!(self, JoinOrLeave | ReplaceDisk | MoveNode | LongAbsence)
+    }
+}

@@ -1,0 +1,66 @@
+//! The producers of compacted topics, with and without transactions, and the coordinator that ends the transactions.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use broker::simulated::PartitionKey;
+use host::Rng;
+use metadata::Image;
+use record::{ProducerId, TransactionResult};
+
+use crate::hosting::is_compacted;
+use crate::keyed::Keyed;
+
+/// The number of keys that change all the time.
+const BUSY_KEYS: u64 = 4;
+/// The number of all keys. Most change seldom, so that an old value that returns stays visible.
+const KEYS: u64 = 40;
+/// The longest duration of a transaction, in milliseconds.
+const TRANSACTION_MS: u64 = 1_200;
+/// The time after which a marker without a response is sent again.
+const PATIENCE: Duration = Duration::from_millis(500);
+
+/// The open transactions. Each has a producer of its own.
+#[derive(Debug, Default)]
+pub(crate) struct Transactions {
+    open: BTreeMap<ProducerId, Transaction>,
+    producers: i64,
+}
+
+#[derive(Debug)]
+struct Transaction {
+    partition: PartitionKey,
+    result: TransactionResult,
+    /// The time at which the marker is sent next.
+    ends_at: Duration,
+}
+
+impl Transactions {
+    /// Returns the next record for a compacted topic; `None` if there is no such topic.
+    pub(crate) fn next(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(PartitionKey, Keyed)> {
+        if let Some((producer, due)) = self.open.iter_mut().find(|(_, open)| open.ends_at <= now) {
+            due.ends_at = now + PATIENCE;
+            return Some((due.partition, Keyed::Marker(*producer, due.result)));
+        }
+        let topics: Vec<_> = image.topics().iter().filter(|topic| is_compacted(&topic.name)).collect();
+        let topic = topics.get(rng.below(topics.len().max(1) as u64) as usize)?;
+        let partition = (topic.id, topic.partitions().next()?.0);
+        let key = rng.below(if rng.below(2) == 0 { BUSY_KEYS } else { KEYS }) as u8;
+        let value = (rng.below(3) > 0).then(|| rng.below(1_000_000));
+        let transaction = (self.open.len() < 3 && rng.below(3) == 0).then(|| self.begin(rng, partition, now));
+        Some((partition, Keyed::Value { key, value, transaction }))
+    }
+
+    fn begin(&mut self, rng: &Rng, partition: PartitionKey, now: Duration) -> ProducerId {
+        self.producers += 1;
+        let result = if rng.below(2) == 0 { TransactionResult::Commit } else { TransactionResult::Abort };
+        let ends_at = now + Duration::from_millis(100 + rng.below(TRANSACTION_MS));
+        self.open.insert(ProducerId(self.producers), Transaction { partition, result, ends_at });
+        ProducerId(self.producers)
+    }
+
+    /// Takes note that the marker of a producer's transaction was acknowledged.
+    pub(crate) fn ended(&mut self, producer: ProducerId) {
+        self.open.remove(&producer);
+    }
+}
