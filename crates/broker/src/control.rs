@@ -17,12 +17,14 @@ mod strays;
 mod trash;
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender, TrySendError};
 
-use controller::{Answer, Heartbeat, HeartbeatReply, Request};
+use controller::{Answer, Heartbeat, HeartbeatReply, Probe, ProbeTarget, Request};
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
 use metadata::{Intent, Reply};
-use tokio::sync::oneshot;
+use record::BrokerId;
+use tokio::sync::{Semaphore, oneshot, watch};
 use wire::ErrorCode;
 
 pub use decisions::{ControllerThread, Decisions, QuorumState};
@@ -45,6 +47,9 @@ pub use trash::Trash;
 pub struct Control {
     /// The way to this node's controller; `None` if the node has none.
     decisions: Option<SyncSender<Order>>,
+    /// The places for requests of clients among the orders. The other places are kept for nodes.
+    client_places: Arc<Semaphore>,
+    probe_targets: watch::Receiver<Vec<ProbeTarget>>,
     hosting: Inbox,
 }
 
@@ -52,7 +57,8 @@ impl Control {
     /// Creates the handle of a node without a controller. Changes of the cluster metadata fail with [`ControlError::NotController`], as
     /// on a node whose controller isn't the active one.
     pub fn without_controller(hosting: Inbox) -> Control {
-        Control { decisions: None, hosting }
+        let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
+        Control { decisions: None, client_places, probe_targets, hosting }
     }
 
     /// Returns whether this node has a controller, active or not.
@@ -148,6 +154,16 @@ impl Control {
         self.tell(Order::Received(Box::new(message)));
     }
 
+    /// Returns the nodes that this node's controller wants probed.
+    pub fn probe_targets(&self) -> watch::Receiver<Vec<ProbeTarget>> {
+        self.probe_targets.clone()
+    }
+
+    /// Passes the result of a probe of `node` to this node's controller.
+    pub fn probed(&self, node: BrokerId, probe: Probe) {
+        self.tell(Order::Probed(node, probe));
+    }
+
     /// Has this node's controller tell the others that it leads them, if it does, because one of them has just started.
     pub fn greeted(&self) {
         self.tell(Order::Greeted);
@@ -208,7 +224,11 @@ impl Control {
     async fn send(&self, order: impl FnOnce(Answered) -> Order) -> Result<Answer, ControlError> {
         let decisions = self.decisions.as_ref().ok_or(ControlError::NotController)?;
         let (answered, answer) = oneshot::channel();
-        decisions.try_send(order(answered)).map_err(|error| match error {
+        let order = order(answered);
+        let is_of_client = matches!(&order, Order::Request { request, .. } if request.is_of_client());
+        let _place =
+            is_of_client.then(|| self.client_places.try_acquire()).transpose().map_err(|_| ControlError::Busy)?;
+        decisions.try_send(order).map_err(|error| match error {
             TrySendError::Full(_) => ControlError::Busy,
             TrySendError::Disconnected(_) => ControlError::Stopping,
         })?;

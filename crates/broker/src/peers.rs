@@ -9,6 +9,8 @@
 //! | `peers/follower.rs` | the metadata log of controllers on other nodes, for a node without a controller |
 //! | `peers/registering.rs` | the registration of this node's controller |
 //! | `peers/life.rs` | the registration and the heartbeats of this node's broker |
+//! | `peers/lease.rs` | the time for which this broker can trust that it still leads its partitions |
+//! | `peers/probing.rs` | whether the processes of other nodes run |
 //! | `peers/registration.rs` | the fields that both registrations have |
 //! | `peers/replica_dirs.rs`, `peers/reporting.rs` | the log directories of replicas: which ones the controllers must know, and the reports |
 //! | `peers/in_sync.rs`, `peers/altering.rs` | the in-sync sets of partitions that this node leads: when to request a change, and how |
@@ -26,10 +28,12 @@ mod follower;
 mod forwarded_configs;
 mod forwarding;
 mod in_sync;
+mod lease;
 mod leaving;
 mod life;
 mod living;
 mod own_address;
+mod probing;
 mod registering;
 mod registration;
 mod replica_dirs;
@@ -57,6 +61,7 @@ pub use contact::QuorumHealth;
 pub use follower::Follower;
 pub use forwarding::ForwardedClient;
 pub use in_sync::LedPartitions;
+pub use lease::{Lease, LogEnds};
 pub use living::{LifeEnd, Living};
 pub use replica_dirs::ReplicaDirs;
 pub use transport::PROTOCOL_VERSION;
@@ -109,6 +114,9 @@ struct Shared {
     controllers_apis: watch::Sender<Vec<ApiVersion>>,
     /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat is accepted.
     fenced_from: AtomicU64,
+    lease: Lease,
+    /// `false` if the operator has chosen a session timeout, which then is the only limit for silence.
+    suspects_silent: bool,
     /// The times at which this node has heard from the quorum.
     contact: Mutex<Contact>,
     stopping: watch::Sender<bool>,
@@ -138,6 +146,8 @@ struct Running {
     runtime: Handle,
     /// The connections for this broker's own requests to the active controller.
     controllers: Links,
+    /// The connections for heartbeats, which must not wait behind requests that need a decision.
+    heartbeats: Links,
     /// The connections for requests of clients to the active controller. They may take long, and a node responds in the order of
     /// the requests, so heartbeats must not wait behind them.
     forwarding: Links,
@@ -183,6 +193,8 @@ impl Peers {
             cluster_error: watch::Sender::new(None),
             controllers_apis: watch::Sender::new(Vec::new()),
             fenced_from: AtomicU64::new(u64::MAX),
+            lease: Lease::default(),
+            suspects_silent: times.suspects_silent,
             contact: Mutex::default(),
             stopping: watch::Sender::new(false),
             thread: Mutex::default(),
@@ -202,7 +214,10 @@ impl Peers {
 
     /// Sets the handle to this node's own controller. Must be called before messages arrive.
     pub fn set_control(&self, control: Control) {
+        // Locked so that a start at the same time either finds the handle or has ended.
+        let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
         let _ = self.0.control.set(control);
+        self.begin_probes();
     }
 
     /// Sets the part of this node in the quorum. Must be called before [`Peers::start`].
@@ -245,6 +260,11 @@ impl Peers {
         now.as_millis() >= u128::from(self.0.fenced_from.load(Ordering::Relaxed))
     }
 
+    /// Returns the lease of this node's broker.
+    pub fn lease(&self) -> &Lease {
+        &self.0.lease
+    }
+
     /// Waits until the life of this node's broker has ended: the node stops, or the controllers don't accept the broker.
     pub async fn life_ended(&self) -> LifeEnd {
         let mut end = self.0.end.subscribe();
@@ -279,7 +299,7 @@ impl Peers {
     fn set_active(&self, active: Option<ActiveController>) {
         if let Some(ActiveController { node, addresses }) = &active {
             let running = self.running();
-            for links in [&running.controllers, &running.forwarding] {
+            for links in [&running.controllers, &running.heartbeats, &running.forwarding] {
                 links.replace_nodes([(node.0, addresses.clone())]);
             }
         }

@@ -195,7 +195,8 @@ impl<'f> TurnState<'_, 'f> {
             let limits = self.connection.limits(self.node, view, header.client_id);
             limits.iter().for_each(|limits| limits.produced(SIZE_FIELD_LEN + frame.len()));
             self.charge(limits.clone());
-            let context = BatchContext { view, listener: *listener, now, has_right_headers, rights, limits };
+            let context =
+                BatchContext { node: self.node, view, listener: *listener, now, has_right_headers, rights, limits };
             let added = self.produce.add(&context, &header, body);
             return added.map(|()| Decoded::Gathered).map_err(|error| invalid_body(&header, &error));
         }

@@ -70,6 +70,8 @@ pub struct Times {
     pub heartbeat_interval: Duration,
     /// The time without a heartbeat after which the active controller fences a broker (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
+    /// `true` unless `broker.session.timeout.ms` is set: other replicas then take over from a silent node before its session expires.
+    pub suspects_silent: bool,
     /// The longest time for a broker's registration after its start (`initial.broker.registration.timeout.ms`).
     pub registration_timeout: Duration,
     /// The longest time that a broker waits for the response of another node (`request.timeout.ms`).
@@ -104,6 +106,7 @@ impl Default for Times {
         Times {
             heartbeat_interval: Duration::from_secs(2),
             session_timeout: Duration::from_secs(9),
+            suspects_silent: true,
             registration_timeout: Duration::from_secs(60),
             request_timeout: Duration::from_secs(30),
             metadata_request_timeout: Duration::from_secs(2),

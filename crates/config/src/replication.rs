@@ -40,6 +40,8 @@ pub struct Replication {
     /// The time between two searches for partitions whose leader isn't the preferred replica
     /// (`leader.imbalance.check.interval.seconds`).
     pub balance_interval: Duration,
+    /// `true` unless `leader.imbalance.check.interval.seconds` is set: a broker that was away then needn't wait for the next search.
+    pub returns_leaders: bool,
     /// The limits on the copying of throttled replicas.
     pub rates: ThrottledRates,
 }
@@ -81,6 +83,7 @@ impl Default for Replication {
             reads_from_closest: false,
             balances_leaders: true,
             balance_interval: Duration::from_secs(300),
+            returns_leaders: true,
             rates: ThrottledRates::default(),
         }
     }

@@ -1,6 +1,7 @@
 //! Handles requests to the controller in order: decides on each, commits the decision and answers.
 
-use std::collections::VecDeque;
+mod liveness;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,8 +18,11 @@ use record::{BrokerId, LeaderEpoch};
 use crate::error::ControllerError;
 use crate::members::MemberChanges;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
+use crate::queue::Queue;
 use crate::request::{Answer, Refused, Request, Ticket};
 use crate::sessions::{Heartbeat, Sessions, Transition};
+use crate::succession::Succession;
+use crate::suspicions::Suspicions;
 use crate::upkeep::{Upkeep, UpkeepOptions};
 
 /// The time between two calls of [`Controller::tick`].
@@ -55,6 +59,8 @@ pub struct Effects {
     pub image: Option<Arc<Image>>,
     /// The number of partitions that got a leader which may lack acknowledged records.
     pub unclean_elections: u64,
+    /// `true` if [`Controller::work_briefly`] has left decisions undone that are possible now.
+    pub has_more: bool,
 }
 
 /// The controller of one node. The documentation of the crate describes how to drive it.
@@ -65,7 +71,12 @@ pub struct Controller {
     members: MemberChanges,
     replicas: ReplicaDefaults,
     upkeep: Upkeep,
-    waiting: VecDeque<(Ticket, Request)>,
+    suspicions: Suspicions,
+    /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
+    replaced: (Vec<BrokerId>, LogEnd),
+    succession: Succession,
+    next_tick: Duration,
+    waiting: Queue,
     in_flight: Option<InFlight>,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
@@ -123,7 +134,11 @@ impl Controller {
             members: MemberChanges::default(),
             replicas: options.replicas,
             upkeep: Upkeep::new(options.upkeep.clone()),
-            waiting: VecDeque::new(),
+            suspicions: Suspicions::new(options.upkeep.suspects_silent),
+            replaced: Default::default(),
+            succession: Succession::default(),
+            next_tick: now.monotonic + TICK,
+            waiting: Queue::default(),
             in_flight: None,
             active_since: None,
             former: None,
@@ -171,29 +186,47 @@ impl Controller {
     pub fn request(&mut self, ticket: Ticket, request: Request) {
         match request {
             Request::Members(change) => self.members.request(ticket, change),
-            request => self.waiting.push_back((ticket, request)),
+            request => self.waiting.push(ticket, request),
         }
     }
 
     /// Advances the clock of the quorum by 100 ms.
     pub fn tick(&mut self) {
-        self.quorum.tick();
+        self.succession.tick(&mut self.quorum, &self.suspicions);
     }
 
     /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent brokers. After an
     /// error the controller must not be used any more.
     pub fn work(&mut self, now: Now) -> Result<Effects, ControllerError> {
+        self.work_briefly(now, usize::MAX)
+    }
+
+    /// Works like [`Controller::work`], but makes at most `decisions_max` decisions that can wait: those for clients, and the upkeep.
+    /// Between two calls the owner can send messages and take heartbeats.
+    pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<Effects, ControllerError> {
         let mut effects = Effects::default();
+        self.succession.advance(&mut self.quorum, &self.suspicions, now.monotonic);
         loop {
             self.commit(&mut effects)?;
             self.extend_log(now);
+            self.watch_brokers(now);
             self.follow_leadership(&mut effects, now);
+            self.take_signs_of_life(&mut effects, now);
             if self.quorum.is_leader() && self.members.advance(&mut self.quorum, &mut effects.answers) {
                 continue;
             }
-            if self.in_flight.is_some() || !self.decide_next(&mut effects, now) {
+            if self.in_flight.is_some() || !self.quorum.is_leader() {
                 break;
             }
+            if self.decide_urgent(&mut effects, now) {
+                continue;
+            }
+            effects.has_more = !self.waiting.of_clients.is_empty() || self.upkeep.is_due(now.monotonic);
+            if !effects.has_more || decisions_max == 0 {
+                break;
+            }
+            (effects.has_more, decisions_max) = (false, decisions_max - 1);
+            self.decide_next(&mut effects, now);
         }
         self.renew_checkpoint(now);
         if self.quorum.is_compaction_due() {
@@ -240,7 +273,8 @@ impl Controller {
         let epoch = self.quorum.epoch();
         match self.quorum.is_leader() {
             true if self.active_since != Some(epoch) => {
-                self.sessions.begin(&self.quorum.image(), self.former, now.monotonic);
+                let former = self.former.take().filter(|(node, _)| !self.suspicions.runs(*node));
+                self.sessions.begin(&self.quorum.image(), former, now.monotonic);
                 self.upkeep.begin(now.monotonic);
                 self.active_since = Some(epoch);
             }
@@ -251,43 +285,51 @@ impl Controller {
                     let silence = TICK * u32::try_from(ticks).unwrap_or(u32::MAX);
                     self.former = Some((leader, now.monotonic.saturating_sub(silence)));
                 }
-                let refused = self.waiting.drain(..).map(|(ticket, _)| (ticket, Err(Refused::NotController)));
+                let refused = self.waiting.drain().map(|ticket| (ticket, Err(Refused::NotController)));
                 effects.answers.extend(refused);
                 self.members.give_up(&mut effects.answers);
             }
         }
     }
 
-    /// Decides on the next waiting request, or fences a broker whose session has expired. Returns `false` if there is nothing to
-    /// decide.
-    fn decide_next(&mut self, effects: &mut Effects, now: Now) -> bool {
-        if !self.quorum.is_leader() {
-            return false;
-        }
+    /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to decide.
+    fn decide_urgent(&mut self, effects: &mut Effects, now: Now) -> bool {
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
             tracing::warn!(broker = id.0, "the broker sent no heartbeat within its session and is fenced");
-            return match self.change(&Intent::FenceBroker(FenceBroker { id, epoch }), now) {
-                Ok((_, end)) => {
-                    self.in_flight = end.map(|end| InFlight { end, asked: None });
-                    true
-                }
-                // The next tick tries again.
-                Err(_) => false,
-            };
+            // After a failure, the next tick tries again.
+            if let Ok((_, Some(end))) = self.change(&Intent::FenceBroker(FenceBroker { id, epoch }), now) {
+                self.sessions.depose(id, end.offset);
+                self.in_flight = Some(InFlight { end, asked: None });
+                return true;
+            }
+        }
+        if let Some(end) = self.replace_suspects(now) {
+            self.in_flight = Some(InFlight { end, asked: None });
+            return true;
         }
         if let Some(end) = self.name_voters(now) {
             self.in_flight = Some(InFlight { end, asked: None });
             return true;
         }
+        let Some((ticket, request)) = self.waiting.of_nodes.pop_front() else { return false };
+        self.decide_on(ticket, request, effects, now);
+        true
+    }
+
+    /// Makes the next change of the upkeep, or decides on the next request of a client.
+    fn decide_next(&mut self, effects: &mut Effects, now: Now) {
         if let Some(intent) = self.upkeep.next(&self.quorum.image(), now.monotonic) {
             // After a failure, such as a full disk, a later look finds the change again.
             if let Ok((reply, end)) = self.change(&intent, now) {
                 self.upkeep.decided(intent, &reply);
                 self.in_flight = end.map(|end| InFlight { end, asked: None });
             }
-            return true;
+        } else if let Some((ticket, request)) = self.waiting.of_clients.pop_front() {
+            self.decide_on(ticket, request, effects, now);
         }
-        let Some((ticket, request)) = self.waiting.pop_front() else { return false };
+    }
+
+    fn decide_on(&mut self, ticket: Ticket, request: Request, effects: &mut Effects, now: Now) {
         match self.handle(request, now) {
             Ok((outcome, Some(end))) => {
                 self.in_flight = Some(InFlight { end, asked: Some(Asked { ticket, outcome }) });
@@ -298,7 +340,6 @@ impl Controller {
             }
             Err(refused) => effects.answers.push((ticket, Err(refused))),
         }
-        true
     }
 
     /// Writes the members of the quorum to the log if it names others. Brokers of Apache Kafka find the active controller by them.
@@ -332,6 +373,10 @@ impl Controller {
             Request::Change(mut intent) => {
                 if let Intent::RegisterBroker(registration) = &mut intent {
                     registration.previous_is_gone |= self.is_gone(registration, now);
+                }
+                if let Intent::AlterPartitions(alterations) = &mut intent {
+                    let image = self.quorum.image();
+                    alterations.bar(&image, &self.suspicions.suspects(&image));
                 }
                 let (reply, end) = self.change(&intent, now)?;
                 return Ok((Outcome::Reply(reply), end));

@@ -13,8 +13,12 @@
 //! | `controller.rs` | requests in order: decide, commit, answer |
 //! | `members.rs` | the members of the quorum: one voter becomes three |
 //! | `metadata_log.rs` | the readable log of committed batches, with its checkpoints |
-//! | `request.rs` | the requests to a controller, and its answers |
+//! | `request.rs`, `queue.rs` | the requests to a controller, its answers, and which requests go first |
 //! | `sessions.rs` | which brokers are alive |
+//! | `probe.rs`, `suspicions.rs` | which nodes have probably failed, before their sessions expire |
+//! | `succession.rs` | a dead active controller is replaced at once, and a busy one isn't |
+//! | `controller/liveness.rs` | the time, probes and heartbeats, none of which waits for a decision |
+//! | `returns.rs` | when a broker that was away gets its leaderships back |
 //! | `upkeep.rs` | changes without a request: balanced leaders, more replicas of internal topics |
 
 #![forbid(unsafe_code)]
@@ -23,13 +27,19 @@ mod controller;
 mod error;
 mod members;
 mod metadata_log;
+mod probe;
+mod queue;
 mod request;
+mod returns;
 mod sessions;
+mod succession;
+mod suspicions;
 mod upkeep;
 
 pub use controller::{Controller, Effects, Now, Options};
 pub use error::ControllerError;
 pub use metadata_log::{Checkpoint, DIR as METADATA_LOG_DIR, FetchStart, MetadataLog, MetadataLogReader};
+pub use probe::{PROBE_INTERVAL, Probe, ProbeTarget, ProbedListeners, is_self_healing};
 pub use request::{Answer, Refused, Request, Ticket};
 pub use sessions::{Heartbeat, HeartbeatReply};
 pub use upkeep::UpkeepOptions;

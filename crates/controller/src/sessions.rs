@@ -27,7 +27,8 @@ pub struct Heartbeat {
 /// The state in which a broker is after a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatReply {
-    /// `true` if the broker has applied its own registration.
+    /// `true` if the broker has applied its own registration. One that announces quick failover must also know of all leaderships that
+    /// it has lost.
     pub is_caught_up: bool,
     /// `true` if the broker is fenced, so it leads no partitions and clients don't see it.
     pub is_fenced: bool,
@@ -64,6 +65,8 @@ struct Session {
     /// The end of the metadata log when the broker's last partition got another leader. The broker may stop once all others know
     /// that.
     moved_at: Option<Offset>,
+    /// The end of the metadata log after the last decision that may have taken leaderships from the broker without its consent.
+    deposed_at: Offset,
 }
 
 /// The sessions of all brokers with this controller, while it is the active one.
@@ -89,8 +92,21 @@ impl Sessions {
         self.brokers.clear();
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             let heard_at = former.filter(|(node, _)| *node == broker.id).map_or(now, |(_, heard_at)| heard_at);
-            self.brokers.insert(broker.id, Session::new(broker.epoch, heard_at));
+            let session = Session { deposed_at: image.end().offset, ..Session::new(broker.epoch, heard_at) };
+            self.brokers.insert(broker.id, session);
         }
+    }
+
+    /// Prolongs all sessions by `stall`, a time in which this controller couldn't take heartbeats.
+    pub fn discount(&mut self, stall: Duration, now: Duration) {
+        for session in self.brokers.values_mut() {
+            session.last_heartbeat = (session.last_heartbeat + stall).min(now);
+        }
+    }
+
+    /// Takes note of a decision that takes leaderships from `broker`. The metadata log ends at `end` with it.
+    pub fn depose(&mut self, broker: BrokerId, end: Offset) {
+        self.brokers.entry(broker).and_modify(|session| session.deposed_at = end);
     }
 
     /// Handles a heartbeat that belongs to the present registration of its broker. Returns the transition that the controller must
@@ -119,8 +135,11 @@ impl Sessions {
     /// Returns the answer to a heartbeat, for the cluster metadata `image` that includes its transition.
     pub fn reply(&self, image: &Image, heartbeat: &Heartbeat) -> HeartbeatReply {
         let is_fenced = state_of(image, heartbeat.broker) == BrokerState::Fenced;
+        let is_self_healing = image.broker(heartbeat.broker).is_some_and(|broker| broker.is_self_healing());
+        let session = self.brokers.get(&heartbeat.broker).filter(|_| is_self_healing);
+        let knows_leaders = session.is_none_or(|session| heartbeat.applied.0 >= session.deposed_at.0 - 1);
         HeartbeatReply {
-            is_caught_up: heartbeat.applied.0 >= heartbeat.epoch,
+            is_caught_up: heartbeat.applied.0 >= heartbeat.epoch && knows_leaders,
             is_fenced,
             should_shut_down: is_fenced && heartbeat.wants_shut_down,
         }
@@ -166,7 +185,7 @@ impl Sessions {
 
 impl Session {
     fn new(epoch: i64, now: Duration) -> Session {
-        Session { epoch, last_heartbeat: now, applied: Offset(-1), moved_at: None }
+        Session { epoch, last_heartbeat: now, applied: Offset(-1), moved_at: None, deposed_at: Offset(0) }
     }
 }
 

@@ -92,7 +92,7 @@ impl Fixture {
 }
 
 /// Returns the registration of a process with the id `incarnation` and one log directory.
-fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): (Uuid, Uuid)) -> RegisterBroker {
+pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): (Uuid, Uuid)) -> RegisterBroker {
     let endpoint = Endpoint {
         listener: "PLAINTEXT".into(),
         host: "localhost".into(),

@@ -24,6 +24,7 @@ mod quotas;
 mod raise_replication;
 mod reassign;
 mod scram;
+mod suspects;
 mod tokens;
 
 pub use acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
@@ -54,6 +55,7 @@ pub use quotas::{
 pub use raise_replication::RaiseReplication;
 pub use reassign::{Reassign, Reassignment, ReassignmentOutcome};
 pub use scram::{AlterScramCredentials, ScramAlteration};
+pub use suspects::ReplaceSuspects;
 pub use tokens::{AlterDelegationToken, TokenChange};
 
 use std::sync::Arc;
@@ -106,6 +108,8 @@ pub enum Intent {
     UnfenceBroker(UnfenceBroker),
     /// Fences a broker that has stopped or no longer sends heartbeats, so that it leads no partitions.
     FenceBroker(FenceBroker),
+    /// Lets other replicas in sync take over from brokers that have probably failed.
+    ReplaceSuspects(ReplaceSuspects),
     /// Moves the leaderships of a broker that is about to stop to other brokers.
     ShutDownBroker(ShutDownBroker),
     /// Removes a broker without partitions from the cluster.
@@ -159,6 +163,8 @@ pub enum Reply {
     UnfenceBroker,
     /// Confirms that the broker is fenced.
     FenceBroker,
+    /// The number of partitions that go on without the suspects.
+    ReplaceSuspects(usize),
     /// Confirms that other brokers have the leaderships, as far as there are any in sync.
     ShutDownBroker,
     /// Confirms that the broker is no longer registered.
@@ -211,6 +217,7 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         Intent::FenceBroker(i) => {
             brokers::fence(image, defaults, i).map(|decision| decision.map(|()| Reply::FenceBroker))
         }
+        Intent::ReplaceSuspects(i) => Ok(suspects::decide(image, defaults, i).map(Reply::ReplaceSuspects)),
         Intent::ShutDownBroker(i) => {
             brokers::shut_down(image, defaults, i).map(|decision| decision.map(|()| Reply::ShutDownBroker))
         }

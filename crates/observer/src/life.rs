@@ -206,6 +206,16 @@ impl Life {
         self.cordoned_log_dirs = Some(directories);
     }
 
+    /// Changes the time between two heartbeats, from the next accepted one on.
+    pub fn set_heartbeat_interval(&mut self, interval: Duration) {
+        self.timing.heartbeat_interval = interval;
+    }
+
+    /// Lets the next request leave now, because the connection to the active controller has ended or another one is active.
+    pub fn hurry(&mut self, now: Duration) {
+        self.next_at = self.next_at.min(now);
+    }
+
     /// Begins the controlled stop: the controllers move all leaderships away. The life ends when that is done, or when no
     /// controller responds.
     pub fn stop(&mut self, now: Duration) {

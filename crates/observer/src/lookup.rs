@@ -16,6 +16,9 @@ use crate::kafka_errors::{FENCED_LEADER_EPOCH, NONE, NOT_CONTROLLER, NOT_LEADER_
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 /// The longest pause between two requests.
 const LONGEST_PAUSE: Duration = Duration::from_millis(320);
+/// The number of requests after the loss of the active controller that follow each other with the shortest pause, because a successor
+/// is usually elected in that time.
+const EAGER_REQUESTS: u32 = 25;
 
 /// The controller to ask next, and what is known about the active one.
 #[derive(Debug)]
@@ -30,6 +33,8 @@ pub(crate) struct Lookup {
     active: Option<BrokerId>,
     epoch: LeaderEpoch,
     failures: u32,
+    /// The active controller that was lost a moment ago, and the number of eager requests that are left. They go to the others.
+    lost: Option<(Address, u32)>,
     not_before: Duration,
 }
 
@@ -44,6 +49,7 @@ impl Lookup {
             active: None,
             epoch: LeaderEpoch(0),
             failures: 0,
+            lost: None,
             not_before: Duration::ZERO,
         }
     }
@@ -116,9 +122,17 @@ impl Lookup {
 
     /// Turns to the next server, after a pause that grows with the number of failures.
     pub(crate) fn search(&mut self, now: Duration) {
+        if self.active.is_some() {
+            self.lost = Some((self.address().clone(), EAGER_REQUESTS));
+        }
         (self.named, self.active) = (None, None);
         self.turn = self.turn.wrapping_add(1);
         self.failures = self.failures.saturating_add(1);
+        if let Some((lost, left @ 1..)) = self.lost.take() {
+            // A controller that has fallen silent would cost a whole time-out.
+            self.turn = self.turn.wrapping_add(usize::from(*self.address() == lost));
+            (self.failures, self.lost) = (self.failures.min(2), Some((lost, left - 1)));
+        }
         let pause = match self.failures {
             1 => Duration::ZERO,
             more => FIRST_PAUSE.saturating_mul(1 << (more - 2).min(8)).min(LONGEST_PAUSE),

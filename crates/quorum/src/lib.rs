@@ -31,6 +31,7 @@ mod removed;
 mod state;
 mod status;
 mod store;
+mod timing;
 
 pub use change::Change;
 pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RecoverError, SnapshotError, StepError};

@@ -2,19 +2,19 @@
 //! the effects.
 
 use std::collections::HashMap;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
-use controller::{Answer, Controller, Effects, Now, Request, Ticket};
+use controller::{Answer, Controller, Effects, Now, Probe, ProbeTarget, Request, Ticket};
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
 use metadata::records::UserScramCredentialRecord;
 use metadata::{Broker, Intent, LogEnd, Reply, VoterEndpoint};
 use record::BrokerId;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 
 use super::Control;
 use super::error::{Answered, ControlError};
@@ -25,11 +25,12 @@ use crate::log_dirs::LogDirs;
 use crate::logs_open::LogsOpen;
 use crate::metrics::{Metrics, ThreadEndGuard};
 
-/// The largest number of orders that wait for the thread. Beyond it clients get NOT_CONTROLLER and retry; no event loop blocks.
-const QUEUED_MAX: usize = 1024;
+/// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and retry; no event loop
+/// blocks.
+const CLIENTS_MAX: usize = 1024;
 
-/// The time between two ticks of the quorum's clock.
-const TICK: Duration = Duration::from_millis(100);
+/// The largest number of orders that wait for the thread. Clients can't take all places.
+const QUEUED_MAX: usize = CLIENTS_MAX + 512;
 
 /// The state of the metadata quorum, as this node knows it.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -92,7 +93,9 @@ struct Running {
     hosting: Inbox,
     waiting: HashMap<Ticket, Answered>,
     next_ticket: u64,
-    next_tick: Duration,
+    probe_targets: watch::Sender<Vec<ProbeTarget>>,
+    /// `true` if the controller has left decisions undone, so that the thread must not wait for orders.
+    has_more: bool,
     has_failed: bool,
 }
 
@@ -100,13 +103,19 @@ impl ControllerThread {
     /// Starts the thread. New states of the metadata and the answers go to the thread `hosting`.
     pub fn start(decisions: Decisions, hosting: Inbox) -> std::io::Result<(Control, ControllerThread)> {
         let (orders, received) = mpsc::sync_channel(QUEUED_MAX);
-        let control = Control { decisions: Some(orders.clone()), hosting: hosting.clone() };
-        let next_tick = decisions.clock.monotonic() + TICK;
+        let probe_targets = watch::Sender::new(decisions.controller.probe_targets());
+        let control = Control {
+            decisions: Some(orders.clone()),
+            client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
+            probe_targets: probe_targets.subscribe(),
+            hosting: hosting.clone(),
+        };
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
                 ThreadEndGuard { metrics: Arc::clone(&decisions.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket) = (HashMap::new(), 0);
-            Running { decisions, hosting, waiting, next_ticket, next_tick, has_failed: false }.run(&received);
+            Running { decisions, hosting, waiting, next_ticket, probe_targets, has_more: false, has_failed: false }
+                .run(&received);
         })?;
         Ok((control, ControllerThread { orders, thread }))
     }
@@ -206,44 +215,64 @@ impl Decisions {
 }
 
 impl Running {
+    /// Takes all waiting orders before each decision for a client. So ticks, heartbeats and messages of the quorum wait for one such
+    /// decision at most.
     fn run(mut self, orders: &Receiver<Order>) {
-        while let Some(order) = self.next(orders) {
-            match order {
-                Some(Order::Request { request, answered }) => self.request(request, answered),
-                Some(Order::AllocateProducerIds { answered }) => {
-                    let intent = self.producer_ids_intent();
-                    self.request(Request::Change(intent), answered);
+        while let Some(first) = self.next(orders) {
+            // The results of most probes change nothing, so they can wait for the next tick.
+            let mut needs_work = first.is_none();
+            for order in first.into_iter().chain(orders.try_iter().take(QUEUED_MAX)) {
+                needs_work |= !matches!(order, Order::Probed(_, Probe::Answered));
+                if self.take(order).is_break() {
+                    return self.work(usize::MAX);
                 }
-                Some(Order::Received(message)) => {
-                    if let Err(error) = self.decisions.controller.quorum_mut().step(*message) {
-                        tracing::debug!(%error, "refused a message from another controller");
-                    }
-                }
-                Some(Order::Delivery(report)) => self.report(report),
-                Some(Order::Greeted) => self.decisions.controller.quorum_mut().send_heartbeats(),
-                Some(Order::Resign) => self.resign(),
-                Some(Order::Stop) => break,
-                None => {}
             }
-            self.work();
+            let now = self.decisions.now();
+            if self.decisions.controller.pass_time(now) || needs_work {
+                self.work(0);
+            }
+            if self.has_more {
+                self.work(1);
+            }
         }
     }
 
-    /// Returns the next order. Returns `Some(None)` when a tick is due, and `None` when nobody can send orders any more.
+    /// Returns the next order. Returns `Some(None)` when the controller has work without one, and `None` when nobody can send orders any
+    /// more.
     fn next(&mut self, orders: &Receiver<Order>) -> Option<Option<Order>> {
-        if self.has_failed || !self.decisions.controller.needs_ticks() {
-            return orders.recv().ok().map(Some);
+        if self.has_more {
+            return Some(None);
         }
-        let now = self.decisions.clock.monotonic();
-        match orders.recv_timeout(self.next_tick.saturating_sub(now)) {
+        let Some(due_at) = self.decisions.controller.due_at().filter(|_| !self.has_failed) else {
+            return orders.recv().ok().map(Some);
+        };
+        match orders.recv_timeout(due_at.saturating_sub(self.decisions.clock.monotonic())) {
             Ok(order) => Some(Some(order)),
             Err(RecvTimeoutError::Disconnected) => None,
-            Err(RecvTimeoutError::Timeout) => {
-                self.decisions.controller.tick();
-                self.next_tick = self.decisions.clock.monotonic() + TICK;
-                Some(None)
-            }
+            Err(RecvTimeoutError::Timeout) => Some(None),
         }
+    }
+
+    fn take(&mut self, order: Order) -> ControlFlow<()> {
+        let now = self.decisions.now();
+        match order {
+            Order::Request { request, answered } => self.request(request, answered),
+            Order::AllocateProducerIds { answered } => {
+                let intent = self.producer_ids_intent();
+                self.request(Request::Change(intent), answered);
+            }
+            Order::Received(message) => {
+                if let Err(error) = self.decisions.controller.receive(*message, now) {
+                    tracing::debug!(%error, "refused a message from another controller");
+                }
+            }
+            Order::Delivery(report) => self.report(report),
+            Order::Probed(node, probe) => self.decisions.controller.probed(node, probe, now),
+            Order::Greeted => self.decisions.controller.quorum_mut().send_heartbeats(),
+            Order::Resign => self.resign(),
+            Order::Stop => return ControlFlow::Break(()),
+        }
+        ControlFlow::Continue(())
     }
 
     fn resign(&mut self) {
@@ -278,6 +307,10 @@ impl Running {
         if self.has_failed {
             return Err(ControlError::Failed("it failed earlier; restart the broker".to_owned()));
         }
+        // The request of a client that has left waits on, but has given its place back.
+        if self.waiting.len() >= if request.is_of_client() { QUEUED_MAX } else { 2 * QUEUED_MAX } {
+            return Err(ControlError::Busy);
+        }
         // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they free space.
         // With other brokers, these may have room.
         let makes_logs = matches!(request, Request::Change(Intent::CreateTopics(_) | Intent::CreatePartitions(_)));
@@ -294,12 +327,13 @@ impl Running {
         Intent::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
     }
 
-    fn work(&mut self) {
+    fn work(&mut self, decisions_max: usize) {
+        self.has_more = false;
         if self.has_failed {
             return;
         }
         let now = self.decisions.now();
-        match self.decisions.controller.work(now) {
+        match self.decisions.controller.work_briefly(now, decisions_max) {
             Ok(effects) => self.carry_out(effects),
             Err(error) => {
                 let reason = text(&error);
@@ -339,15 +373,27 @@ impl Running {
     }
 
     fn carry_out(&mut self, effects: Effects) {
+        self.has_more = effects.has_more;
         self.decisions.publish_state();
+        let targets = self.decisions.controller.probe_targets();
+        if *self.probe_targets.borrow() != targets {
+            self.probe_targets.send_replace(targets);
+        }
         self.decisions.metrics.unclean_elections.fetch_add(effects.unclean_elections, Ordering::Relaxed);
         if !effects.messages.is_empty() {
             (self.decisions.outgoing)(effects.messages);
         }
-        let answers = effects.answers.into_iter();
-        let answers = answers
-            .filter_map(|(ticket, answer)| Some((self.waiting.remove(&ticket)?, answer.map_err(ControlError::from))));
-        let answers: Vec<_> = answers.collect();
+        let mut answers = Vec::new();
+        for (ticket, answer) in effects.answers {
+            let Some(answered) = self.waiting.remove(&ticket) else { continue };
+            let answer = answer.map_err(ControlError::from);
+            if needs_hosting(&answer) {
+                answers.push((answered, answer));
+            } else {
+                // Fails when the client has closed its connection.
+                let _ = answered.send(answer);
+            }
+        }
         if effects.image.is_some() {
             self.decisions.send_image(&self.hosting);
         }
@@ -359,6 +405,17 @@ impl Running {
         if !answers.is_empty() {
             self.hosting.add(|orders| orders.answers.extend(answers));
         }
+    }
+}
+
+/// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs are opened, in
+/// which a broker without the response to its heartbeat would send no further one.
+fn needs_hosting(answer: &Result<Answer, ControlError>) -> bool {
+    match answer {
+        // Clients of a broker that stops ask this node for the new leaders.
+        Ok(Answer::Heartbeat(reply)) => reply.should_shut_down,
+        Ok(Answer::Change(Reply::ReportLogDirs)) | Err(ControlError::NotController) => false,
+        _ => true,
     }
 }
 

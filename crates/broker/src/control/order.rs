@@ -1,7 +1,8 @@
 //! The orders to the thread `controller`.
 
-use controller::Request;
+use controller::{Probe, Request};
 use quorum::MemberId;
+use record::BrokerId;
 
 use super::error::Answered;
 
@@ -23,6 +24,8 @@ pub enum Order {
     Received(Box<quorum::Message>),
     /// Tells this node's controller what became of a message to another one.
     Delivery(DeliveryReport),
+    /// Tells this node's controller the result of a probe of another node.
+    Probed(BrokerId, Probe),
     /// Sends heartbeats to the other controllers now, because one of them has just started.
     Greeted,
     /// Hands the leadership of the quorum to another voter, because this node stops.

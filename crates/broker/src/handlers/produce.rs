@@ -20,6 +20,7 @@ mod offload;
 mod open;
 mod refusal;
 mod requests;
+mod safety;
 mod transactional;
 mod wait;
 

@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use access::Principal;
 use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
-use net::outgoing::{Links, ResponseFrame};
+use net::outgoing::{Connection, Link, Links, ResponseFrame};
 use record::BrokerId;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -124,16 +125,27 @@ impl Peers {
         self.call_one(&self.running().controllers, request, deadline).await
     }
 
+    /// Returns the connection for heartbeats to the active controller; `None` like [`Peers::call_active`].
+    pub(super) async fn heartbeat_connection(&self, deadline: Instant) -> Option<Arc<Connection>> {
+        let link = self.link_to_active(&self.running().heartbeats, deadline).await?;
+        let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
+        Some(Arc::clone(&connection))
+    }
+
     async fn call_one<'q, Q: Request + Message<'q>>(
         &self,
         links: &Links,
         request: &Q,
         deadline: Instant,
     ) -> Option<ResponseFrame> {
+        let link = self.link_to_active(links, deadline).await?;
+        timeout_at(deadline, link.call(request)).await.ok()?.ok()
+    }
+
+    async fn link_to_active(&self, links: &Links, deadline: Instant) -> Option<Arc<Link>> {
         let mut active = self.0.active.subscribe();
         let known = timeout_at(deadline, active.wait_for(Option::is_some)).await.ok()?.ok()?.clone()?;
-        let link = links.get(known.node.0).ok()?;
-        timeout_at(deadline, link.call(request)).await.ok()?.ok()
+        links.get(known.node.0).ok()
     }
 }
 

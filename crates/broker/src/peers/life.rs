@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use controller::Heartbeat;
+use controller::{Heartbeat, HeartbeatReply};
 use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
 use metadata::{Intent, Reply};
+use net::outgoing::Connection;
 use observer::{Action, Life, LifeAnswer, Registration};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 
@@ -18,6 +19,19 @@ use super::registration::{features, listeners};
 
 /// The longest time until the broker notices that a log directory has failed.
 const DIRS_CHECK: Duration = Duration::from_millis(500);
+/// The longest time between two heartbeats to a controller that suspects silent nodes.
+const QUICK_INTERVAL: Duration = Duration::from_millis(500);
+/// The duration of a lease from such a controller, which replaces a silent broker no earlier.
+const QUICK_LEASE: Duration = Duration::from_secs(2);
+
+/// The result of a heartbeat.
+struct Beat {
+    answer: LifeAnswer,
+    /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
+    renews_lease: bool,
+    /// The connection over which the answer came; `None` if the controller is that of this node.
+    connection: Option<Arc<Connection>>,
+}
 
 /// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the broker.
 pub async fn live(peers: &Peers, mut living: Living) -> LifeEnd {
@@ -26,6 +40,8 @@ pub async fn live(peers: &Peers, mut living: Living) -> LifeEnd {
     let mut life = Life::new(id, incarnation, previous_epoch, living.timing, living.clock.monotonic());
     let dirs = Arc::clone(&living.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
+    let (mut active, mut connection) = (peers.0.active.subscribe(), None);
+    peers.0.lease.end();
     loop {
         life.applied(&living.images.borrow_and_update());
         if *living.logs_open.borrow_and_update() {
@@ -40,19 +56,57 @@ pub async fn live(peers: &Peers, mut living: Living) -> LifeEnd {
         }
         let answer = match life.next(now) {
             Action::Register(attempt) => register(peers, &living.registration, attempt).await,
-            Action::Heartbeat(heartbeat) => beat(peers, &living.registration, heartbeat).await,
+            Action::Heartbeat(heartbeat) => {
+                active.mark_unchanged();
+                let beat = beat(peers, &living.registration, heartbeat).await;
+                let (interval, lease) = interval_and_lease(peers, &living);
+                life.set_heartbeat_interval(interval);
+                if beat.renews_lease {
+                    peers.0.lease.renew(now + lease)
+                } else {
+                    peers.0.lease.end()
+                }
+                connection = beat.connection;
+                beat.answer
+            }
             Action::End(end) => return end,
             Action::Wait(until) => {
-                tokio::select! {
-                    () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => {}
-                    _ = living.images.changed() => {}
-                    Ok(()) = living.logs_open.changed() => {}
-                    Ok(()) = stopping.changed() => {}
+                let has_lost_controller = tokio::select! {
+                    () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
+                    _ = living.images.changed() => false,
+                    Ok(()) = living.logs_open.changed() => false,
+                    Ok(()) = stopping.changed() => false,
+                    Ok(()) = active.changed() => true,
+                    () = closed(connection.as_deref()) => true,
+                };
+                // A controller that sees its own connection closed may replace this broker at once.
+                if has_lost_controller {
+                    connection = None;
+                    peers.0.lease.end();
+                    life.hurry(living.clock.monotonic());
                 }
                 continue;
             }
         };
         life.received(answer, living.clock.monotonic());
+    }
+}
+
+/// Waits until `connection` has ended; for ever without one.
+async fn closed(connection: Option<&Connection>) {
+    match connection {
+        Some(connection) => connection.closed().await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Returns the time between two heartbeats to the active controller, and the duration of the lease that each one gives.
+fn interval_and_lease(peers: &Peers, living: &Living) -> (Duration, Duration) {
+    let active = peers.0.active.borrow().as_ref().map(|active| active.node);
+    let is_quick = active.is_some_and(|node| controller::is_self_healing(&living.images.borrow(), node));
+    match peers.0.suspects_silent && is_quick {
+        true => (living.timing.heartbeat_interval.min(QUICK_INTERVAL), QUICK_LEASE),
+        false => (living.timing.heartbeat_interval, living.timing.session_timeout),
     }
 }
 
@@ -91,56 +145,68 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
     }
 }
 
-async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer::Heartbeat) -> LifeAnswer {
+async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer::Heartbeat) -> Beat {
     let epoch = heartbeat.epoch;
-    if peers.0.quorum.borrow().is_active {
-        let report = ReportLogDirs {
-            broker: registration.id,
-            broker_epoch: epoch,
-            offline: heartbeat.offline_log_dirs,
-            cordoned: heartbeat.cordoned_log_dirs,
-        };
-        // A refusal is that of the heartbeat, too.
-        let _ = peers.control().ask(Intent::ReportLogDirs(report)).await;
-        let heartbeat = Heartbeat {
-            broker: registration.id,
-            epoch,
-            applied: heartbeat.metadata_offset,
-            wants_fence: heartbeat.want_fence,
-            wants_shut_down: heartbeat.want_shut_down,
-        };
-        return match peers.control().heartbeat(heartbeat).await {
-            Ok(reply) => LifeAnswer::Heartbeat {
-                epoch,
-                error_code: 0,
-                is_fenced: reply.is_fenced,
-                should_shut_down: reply.should_shut_down,
-            },
-            Err(error) => {
-                LifeAnswer::Heartbeat { epoch, error_code: error.code().0, is_fenced: true, should_shut_down: false }
-            }
-        };
+    let is_active = peers.0.quorum.borrow().is_active;
+    let (response, connection) = match is_active {
+        true => (Some(beat_here(peers, registration, heartbeat).await), None),
+        false => beat_there(peers, registration, heartbeat).await.unzip(),
+    };
+    let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
+        return Beat { answer: LifeAnswer::Nothing, renews_lease: false, connection };
+    };
+    let answer = LifeAnswer::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
+    Beat { answer, renews_lease: error_code.is_none() && is_caught_up && !is_fenced, connection }
+}
+
+/// Sends a heartbeat to the controller of this node.
+async fn beat_here(
+    peers: &Peers,
+    registration: &RegisterBroker,
+    heartbeat: observer::Heartbeat,
+) -> BrokerHeartbeatResponse {
+    let report = ReportLogDirs {
+        broker: registration.id,
+        broker_epoch: heartbeat.epoch,
+        offline: heartbeat.offline_log_dirs,
+        cordoned: heartbeat.cordoned_log_dirs,
+    };
+    // A refusal is that of the heartbeat, too.
+    let _ = peers.control().ask(Intent::ReportLogDirs(report)).await;
+    let heartbeat = Heartbeat {
+        broker: registration.id,
+        epoch: heartbeat.epoch,
+        applied: heartbeat.metadata_offset,
+        wants_fence: heartbeat.want_fence,
+        wants_shut_down: heartbeat.want_shut_down,
+    };
+    match peers.control().heartbeat(heartbeat).await {
+        Ok(HeartbeatReply { is_caught_up, is_fenced, should_shut_down }) => {
+            BrokerHeartbeatResponse { is_caught_up, is_fenced, should_shut_down, ..Default::default() }
+        }
+        Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
     }
+}
+
+/// Sends a heartbeat to the active controller on another node. Returns `None` without a readable response.
+async fn beat_there(
+    peers: &Peers,
+    registration: &RegisterBroker,
+    heartbeat: observer::Heartbeat,
+) -> Option<(BrokerHeartbeatResponse, Arc<Connection>)> {
     let request = BrokerHeartbeatRequest {
         broker_id: registration.id.0,
-        broker_epoch: epoch,
+        broker_epoch: heartbeat.epoch,
         current_metadata_offset: heartbeat.metadata_offset.0,
         want_fence: heartbeat.want_fence,
         want_shut_down: heartbeat.want_shut_down,
         offline_log_dirs: heartbeat.offline_log_dirs.into_iter().collect(),
         cordoned_log_dirs: heartbeat.cordoned_log_dirs.map(|dirs| dirs.into_iter().collect()),
     };
-    let response = peers.call_active(&request, deadline(peers)).await;
-    let Some(response) = response else { return LifeAnswer::Nothing };
-    match response.read::<BrokerHeartbeatResponse>() {
-        Ok(response) => LifeAnswer::Heartbeat {
-            epoch,
-            error_code: response.error_code.0,
-            is_fenced: response.is_fenced,
-            should_shut_down: response.should_shut_down,
-        },
-        Err(_) => LifeAnswer::Nothing,
-    }
+    let deadline = deadline(peers);
+    let connection = peers.heartbeat_connection(deadline).await?;
+    let response = timeout_at(deadline, connection.call(&request)).await.ok()?.ok()?;
+    Some((response.read().ok()?, connection))
 }
 
 fn deadline(peers: &Peers) -> Instant {

@@ -15,6 +15,7 @@ use wire::messages::node_state::NodeStateRequest;
 use super::addresses::addresses;
 use super::life::live;
 use super::living::{LifeEnd, Living};
+use super::probing::probe_nodes;
 use super::transport::{Sender, Transport};
 use super::{ActiveController, Peers, PeersThread, Running, own_address};
 use crate::control::QuorumState;
@@ -49,13 +50,15 @@ impl Peers {
         let (control, listener) = (Arc::clone(&self.0.control), Arc::clone(&self.0.listener));
         let sender = Sender { cluster: self.0.cluster, control, listener };
         let running = Running {
-            controllers: Links::new(handle.clone(), to_active),
+            controllers: Links::new(handle.clone(), to_active.clone()),
+            heartbeats: Links::new(handle.clone(), to_active),
             forwarding: Links::new(handle.clone(), patient),
             transport: Transport::new(sender, handle.clone(), options),
             runtime: handle.clone(),
         };
         let _ = self.0.running.set(running);
         self.greet_voters();
+        self.begin_probes();
         handle.spawn(self.clone().watch_quorum());
         if let Some(own) = self.0.own.get() {
             handle.spawn(own_address::announce(self.clone(), own.clone()));
@@ -81,6 +84,14 @@ impl Peers {
             }
             peers.0.end.send_replace(Some(end));
         });
+    }
+
+    /// Begins to probe other nodes, if the thread `peers` runs and this node's controller does.
+    pub(super) fn begin_probes(&self) {
+        if let (Some(running), Some(control)) = (self.0.running.get(), self.0.control.get()) {
+            let (control, connect, listener) = (control.clone(), self.0.connect.clone(), Arc::clone(&self.0.listener));
+            running.runtime.spawn(async move { probe_nodes(control, connect, &listener).await });
+        }
     }
 
     fn greet_voters(&self) {

@@ -98,6 +98,8 @@ fn controller_options(config: &Config) -> controller::Options {
         },
         upkeep: UpkeepOptions {
             balance_interval: replication.balances_leaders.then_some(replication.balance_interval),
+            returns_leaders: replication.balances_leaders && replication.returns_leaders,
+            suspects_silent: config.cluster.times.suspects_silent,
             raised: InternalTopic::all(config).map(raised).into(),
         },
     }

@@ -14,7 +14,10 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("The time between two heartbeats of a broker to the controller."),
     int("broker.session.timeout.ms")
         .default("9000")
-        .obeyed(|c: &mut Config, v| put(&mut c.cluster.times.session_timeout, period(v)))
+        .obeyed(|c: &mut Config, v| {
+            c.cluster.times.suspects_silent = false;
+            put(&mut c.cluster.times.session_timeout, period(v))
+        })
         .doc("The time without a heartbeat after which the controller fences a broker."),
     int("initial.broker.registration.timeout.ms")
         .default("60000")

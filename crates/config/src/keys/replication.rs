@@ -15,7 +15,10 @@ pub const KEYS: &[Key<Config>] = &[
     long("leader.imbalance.check.interval.seconds")
         .default("300")
         .at_least(1)
-        .obeyed(|c: &mut Config, v| put(&mut c.replication.balance_interval, seconds(v)))
+        .obeyed(|c: &mut Config, v| {
+            c.replication.returns_leaders = false;
+            put(&mut c.replication.balance_interval, seconds(v))
+        })
         .doc("The time between two searches for partitions whose leader isn't the preferred replica."),
     flag("controlled.shutdown.enable")
         .default("true")

@@ -33,6 +33,19 @@ fn a_search_goes_on_after_each_failure_and_slows_down() {
 }
 
 #[test]
+fn the_successor_of_a_lost_controller_is_sought_eagerly_among_the_others() {
+    let mut lookup = Lookup::new(vec![address(1), address(2), address(3)]);
+    assert_eq!(lookup.answered(NONE, &leader(1, 0, None), LATER), Ok(true));
+    for _ in 0..EAGER_REQUESTS {
+        lookup.search(LATER);
+        assert_ne!(lookup.address(), &address(1));
+        assert!(lookup.not_before() <= LATER + FIRST_PAUSE);
+    }
+    lookup.search(LATER);
+    assert!(lookup.not_before() > LATER + FIRST_PAUSE);
+}
+
+#[test]
 fn a_controller_that_names_itself_without_being_active_is_left() {
     let mut lookup = Lookup::new(vec![address(1), address(2)]);
     lookup.answered(FENCED_LEADER_EPOCH, &leader(1, 2, Some(1)), LATER).unwrap();

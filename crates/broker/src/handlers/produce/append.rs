@@ -12,15 +12,13 @@ use super::batch_position::BatchPosition;
 use super::enrolments::TurnEnrolments;
 use super::open::{self, LoopWork};
 use super::refusal::BatchRefusal;
+use super::safety::Safety;
 use crate::errors::append_failure;
 use crate::partition::{AckPoint, Partition, PartitionAppendError};
 
 /// The number of partitions in a turn (one read from a connection) up to which a linear search finds the batches of a partition.
 /// With more partitions a map is used.
 const LINEAR_SEARCH_MAX: usize = 8;
-
-/// The value of `acks` with which a producer wants its records on all replicas in sync before the acknowledgement.
-pub const ACKS_ALL: i16 = -1;
 
 /// The batches from the Produce requests of one turn (one read from a connection), grouped by partition, to be appended together.
 #[derive(Default)]
@@ -252,21 +250,21 @@ impl PartitionAppend {
         }
     }
 
-    /// Returns `Ok` when the batches may be acknowledged to a producer that wants this kind of acknowledgement (`acks`), an error when
+    /// Returns `Ok` when the batches may be acknowledged to a producer that needs this `safety`, an error when
     /// they never will be, and `None` while neither is known. A failed append counts as `Ok`, because each batch reports it.
-    pub fn acknowledgement(&self, acks: i16) -> Option<Result<(), PartitionAppendError>> {
-        let Some(point) = self.ack_point(acks) else { return Some(Ok(())) };
+    pub fn acknowledgement(&self, safety: Safety) -> Option<Result<(), PartitionAppendError>> {
+        let Some(point) = self.ack_point(safety) else { return Some(Ok(())) };
         let reached = self.partition.acknowledgement(&point)?;
         // The records are committed, but fewer replicas than the producer relies on have them now.
-        let has_too_few = || acks == ACKS_ALL && self.partition.check_in_sync().is_err();
+        let has_too_few = || safety == Safety::InSync && self.partition.check_in_sync().is_err();
         Some(reached.and_then(|()| if has_too_few() { Err(PartitionAppendError::TooFewInSync) } else { Ok(()) }))
     }
 
-    /// Returns the state that the partition must reach before the batches are acknowledged to a producer with these `acks`; `None`
+    /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs this `safety`; `None`
     /// when the append failed.
-    pub fn ack_point(&self, acks: i16) -> Option<AckPoint> {
+    pub fn ack_point(&self, safety: Safety) -> Option<AckPoint> {
         let point = self.ack_point.as_ref().ok()?;
-        Some(if acks == ACKS_ALL { *point } else { point.of_leader() })
+        Some(if safety.needs_commit(&self.partition) { *point } else { point.of_leader() })
     }
 }
 

@@ -14,10 +14,12 @@ use super::batch_position::BatchPosition;
 use super::enrolments::TransactionalProducer;
 use super::refusal::BatchRefusal;
 use super::requests::{BatchState, TurnPartition, TurnRequest, TurnTopic};
+use super::safety::Safety;
 use super::transactional;
 use crate::call::Responder;
 use crate::errors::KafkaError;
 use crate::internal_topics::is_internal;
+use crate::node::Node;
 use crate::quotas::ClientLimits;
 use crate::rights::Rights;
 use crate::view::{HostedTopic, View};
@@ -27,6 +29,8 @@ const TOPIC_IDS_FROM: i16 = 13;
 
 /// The facts about a turn (one read from a connection) and its connection on which the checks of produced batches depend.
 pub struct BatchContext<'t> {
+    /// The state that all handlers share.
+    pub node: &'t Node,
     /// The cluster metadata and the open partitions when the requests were read from the connection.
     pub view: &'t View,
     /// The index of the connection's listener. A response may contain addresses of that listener.
@@ -52,7 +56,7 @@ pub fn request<'f>(
     let version = header.api_version;
     let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
     let transaction = transactional::check(&request, &context.rights);
-    let fields = RequestFields::new(&request, version);
+    let fields = RequestFields::new(&request, version, Safety::of(request.acks, context.node));
     let topics = request.topic_data.iter().map(|data| {
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
@@ -65,9 +69,9 @@ pub fn request<'f>(
         TurnTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
     });
     let topics = topics.collect();
-    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let timeout = fields.safety.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
     let (responder, listener) = (Responder::new(header).limited(context.limits.clone()), context.listener);
-    Ok(TurnRequest { responder, listener, acks: request.acks, timeout, topics })
+    Ok(TurnRequest { responder, listener, acks: request.acks, safety: fields.safety, timeout, topics })
 }
 
 fn gather<'f>(
@@ -78,9 +82,7 @@ fn gather<'f>(
     appends: &mut TurnAppends<'f>,
 ) -> Result<BatchPosition, BatchRefusal> {
     let partition = topic.as_ref().map_err(KafkaError::clone)?.partition(PartitionIndex(data.index))?;
-    if fields.acks == -1 {
-        partition.check_in_sync().map_err(KafkaError::from)?;
-    }
+    fields.safety.check(partition, context.view.image(), context.node)?;
     let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
     let rules = Rules { headers_are_right: context.has_right_headers, ..partition.rules(context.now) };
     let batch = record::validate(records, &rules)
@@ -104,13 +106,13 @@ fn gather<'f>(
 /// The fields of a Produce request on which the checks of its batches depend.
 struct RequestFields<'r> {
     version: i16,
-    acks: i16,
+    safety: Safety,
     transactional_id: Option<&'r str>,
 }
 
 impl<'r> RequestFields<'r> {
-    fn new(request: &ProduceRequest<'r>, version: i16) -> RequestFields<'r> {
-        RequestFields { version, acks: request.acks, transactional_id: request.transactional_id }
+    fn new(request: &ProduceRequest<'r>, version: i16, safety: Safety) -> RequestFields<'r> {
+        RequestFields { version, safety, transactional_id: request.transactional_id }
     }
 
     fn check_attributes(&self, attributes: Attributes) -> Result<(), KafkaError> {
@@ -169,7 +171,7 @@ mod tests {
     #[test]
     fn transactions_and_zstd_are_checked_against_the_request() {
         let refused = |attributes, version, transactional_id| {
-            let fields = RequestFields { version, acks: -1, transactional_id };
+            let fields = RequestFields { version, safety: Safety::InSync, transactional_id };
             fields.check_attributes(Attributes(attributes)).err().map(|error| error.code)
         };
         let code = |attributes, version| refused(attributes, version, None);

@@ -12,6 +12,7 @@ use wire::{ApiKey, Array, ErrorCode};
 use super::append::{PartitionAppend, StoredBatch};
 use super::batch_position::BatchPosition;
 use super::refusal::BatchRefusal;
+use super::safety::Safety;
 use crate::call::Responder;
 use crate::errors::KafkaError;
 use crate::listener_view::{CurrentLeaders, ListenerView};
@@ -32,6 +33,8 @@ pub struct TurnRequest<'n> {
     /// The acknowledgement that the producer wants (`acks`): none for 0, one when the leader has the batches for 1, and one when all
     /// replicas in sync have them for -1.
     pub acks: i16,
+    /// The replicas that must have the batches before the acknowledgement.
+    pub safety: Safety,
     /// The longest time that the producer wants to wait for the acknowledgement.
     pub timeout: Duration,
     /// The topics of the Produce request, in its order.
@@ -117,12 +120,12 @@ impl TurnRequest<'_> {
 
     /// Refuses batches as [`refuse_unsafe`] does, for this Produce request only.
     fn refuse_unsafe(&mut self, appended: &[PartitionAppend], is_over: bool) -> bool {
-        let (acks, mut all_decided) = (self.acks, true);
+        let (safety, mut all_decided) = (self.safety, true);
         let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
         for state in self.batches_mut() {
             let BatchState::Stored { append, batch } = state else { continue };
             let PartitionAppend { partition, .. } = &appended[*append];
-            match appended[*append].acknowledgement(acks).or_else(timed_out) {
+            match appended[*append].acknowledgement(safety).or_else(timed_out) {
                 Some(Ok(())) => {}
                 Some(Err(failure)) => {
                     let (base_offset, append_time) = (batch.base_offset, batch.append_time);
@@ -146,7 +149,7 @@ impl TurnRequest<'_> {
 
     /// Returns whether the response to this Produce request has to wait until the records are safe.
     pub fn waits(&self, appended: &[PartitionAppend]) -> bool {
-        self.appends().any(|append| appended[append].acknowledgement(self.acks).is_none())
+        self.appends().any(|append| appended[append].acknowledgement(self.safety).is_none())
     }
 
     /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn
@@ -190,8 +193,8 @@ impl TurnRequest<'_> {
     pub fn into_owned(self) -> TurnRequest<'static> {
         let owned = |topic: TurnTopic<'_>| TurnTopic { name: Cow::Owned(topic.name.into_owned()), ..topic };
         let topics = self.topics.into_iter().map(owned).collect();
-        let TurnRequest { responder, listener, acks, timeout, .. } = self;
-        TurnRequest { responder, listener, acks, timeout, topics }
+        let TurnRequest { responder, listener, acks, safety, timeout, .. } = self;
+        TurnRequest { responder, listener, acks, safety, timeout, topics }
     }
 
     fn batches(&self) -> impl Iterator<Item = &BatchState> {

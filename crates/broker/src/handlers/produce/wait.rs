@@ -52,7 +52,7 @@ fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppend]) -> V
     let mut points = Vec::new();
     for request in requests {
         for append in request.appends() {
-            let point = appended[append].ack_point(request.acks).map(|point| (append, point));
+            let point = appended[append].ack_point(request.safety).map(|point| (append, point));
             points.extend(point.filter(|point| !points.contains(point)));
         }
     }

@@ -1,0 +1,81 @@
+//! Decides how safe the records of a Produce request must be before they are acknowledged.
+
+use std::time::Duration;
+
+use metadata::Image;
+use wire::ErrorCode;
+
+use crate::errors::KafkaError;
+use crate::node::Node;
+use crate::partition::Partition;
+use crate::peers::LogEnds;
+
+/// The longest time for which a request with `acks=1` waits for followers. The client then looks for another leader.
+const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The replicas that must have the records of a request before they are acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Safety {
+    /// The leader alone: `acks=0`, and `acks=1` on a broker that has its lease.
+    Leader,
+    /// All replicas in sync, however few: `acks=1` on a broker without a lease, which may have been replaced.
+    Followers,
+    /// All replicas in sync, and at least `min.insync.replicas`: `acks=all`.
+    InSync,
+}
+
+impl Safety {
+    /// Returns the safety for a request with these `acks` that arrives at `node` now.
+    pub fn of(acks: i16, node: &Node) -> Safety {
+        match acks {
+            -1 => Safety::InSync,
+            1 if !node.peers.lease().is_held(&node.clock) => Safety::Followers,
+            _ => Safety::Leader,
+        }
+    }
+
+    /// Returns the longest wait of a request whose producer allows `wanted`.
+    pub fn timeout(self, wanted: Duration) -> Duration {
+        if self == Safety::Followers { wanted.min(FOLLOWERS_TIMEOUT) } else { wanted }
+    }
+
+    /// Returns whether an acknowledgement for `partition` waits for its high watermark.
+    pub fn needs_commit(self, partition: &Partition) -> bool {
+        match self {
+            Safety::Leader => false,
+            // The high watermark stands still while too few replicas are in sync.
+            Safety::Followers => partition.in_sync_count() != Some(1),
+            Safety::InSync => true,
+        }
+    }
+
+    /// Refuses records for `partition` that can't become this safe.
+    pub fn check(self, partition: &Partition, image: &Image, node: &Node) -> Result<(), KafkaError> {
+        match self {
+            Safety::InSync => Ok(partition.check_in_sync()?),
+            Safety::Followers if may_be_replaced(partition, image, node) => Err(KafkaError::new(
+                ErrorCode::NOT_LEADER_OR_FOLLOWER,
+                "this broker has lost its controller and a follower, so another replica may lead the partition",
+            )),
+            Safety::Leader | Safety::Followers => Ok(()),
+        }
+    }
+}
+
+/// Returns whether another replica may lead `partition`, for all that a broker without a lease can know.
+fn may_be_replaced(partition: &Partition, image: &Image, node: &Node) -> bool {
+    let now = node.clock.monotonic();
+    match partition.in_sync_count() {
+        None => false,
+        // Only an eligible leader can take over, and only after the whole session.
+        Some(1) => {
+            let known = image.topic_by_id(partition.topic_id()).and_then(|topic| topic.partition(partition.index()));
+            node.peers.has_lost_session(now) && known.is_some_and(|known| !known.elr().is_empty())
+        }
+        Some(_) => {
+            let (high_watermark, log_end) = (partition.high_watermark().offset, partition.reader().end().offset);
+            let key = (partition.topic_id(), partition.index());
+            !node.peers.lease().is_followed(key, LogEnds { high_watermark, log_end }, now)
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The part of a controller that tells load from death: the time, probes and heartbeats. None of it waits for a decision.
+
+use std::time::Duration;
+
+use metadata::decide::ReplaceSuspects;
+use metadata::{Intent, LogEnd, Reply};
+use quorum::{Message, StepError};
+use record::BrokerId;
+
+use super::{Controller, Effects, Now, TICK, check_epoch};
+use crate::probe::{self, Probe, ProbeTarget};
+use crate::request::{Answer, Refused, Request};
+use crate::sessions::Transition;
+
+impl Controller {
+    /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the controller work;
+    /// `None` while the controller needs no ticks.
+    pub fn due_at(&self) -> Option<Duration> {
+        self.needs_ticks().then(|| self.succession.due_at().map_or(self.next_tick, |at| at.min(self.next_tick)))
+    }
+
+    /// Makes a tick if one is due, and returns whether it was. The owner calls this before each piece of work, however busy it is.
+    ///
+    /// A call that comes late shows a stall of this controller, in which it couldn't hear other nodes. The stall counts as one tick, and
+    /// not against sessions.
+    pub fn pass_time(&mut self, now: Now) -> bool {
+        let Some(late) = now.monotonic.checked_sub(self.next_tick) else { return false };
+        if late > TICK {
+            self.sessions.discount(late, now.monotonic);
+            self.former = self.former.map(|(node, heard_at)| (node, (heard_at + late).min(now.monotonic)));
+        }
+        self.next_tick = now.monotonic + TICK;
+        self.tick();
+        true
+    }
+
+    /// Passes a message from another controller to the quorum. [`Controller::work`] must follow.
+    pub fn receive(&mut self, message: Message, now: Now) -> Result<(), StepError> {
+        let sender = message.from().node;
+        self.suspicions.heard(sender, now.monotonic);
+        if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender) {
+            *heard_at = now.monotonic;
+        }
+        if self.quorum.shows_resignation(&message) {
+            self.quorum.forget_leader();
+        }
+        self.quorum.step(message)
+    }
+
+    /// Returns the nodes that the owner must probe.
+    pub fn probe_targets(&self) -> Vec<ProbeTarget> {
+        probe::targets(self.quorum.member().node, &self.quorum.voters(), &self.quorum.image())
+    }
+
+    /// Takes the result of a probe of `node`. [`Controller::work`] must follow, unless the node has answered.
+    pub fn probed(&mut self, node: BrokerId, probe: Probe, now: Now) {
+        self.suspicions.probed(node, probe, &self.quorum.image(), now.monotonic);
+        if probe == Probe::Refused && self.suspicions.refuses(node) {
+            self.succession.refused(node, &mut self.quorum, &self.suspicions, now.monotonic);
+        }
+    }
+
+    /// Tells the upkeep which brokers are in service.
+    pub(super) fn watch_brokers(&mut self, now: Now) {
+        let image = self.quorum.image();
+        self.upkeep.observe(&image, &self.suspicions.suspects(&image), now.monotonic);
+    }
+
+    /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
+    pub(super) fn take_signs_of_life(&mut self, effects: &mut Effects, now: Now) {
+        while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
+            match self.answer_at_once(&request, now).transpose() {
+                Some(answer) => effects.answers.push((ticket, answer)),
+                None => self.waiting.of_nodes.push_back((ticket, request)),
+            }
+        }
+    }
+
+    /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster metadata.
+    fn answer_at_once(&mut self, request: &Request, now: Now) -> Result<Option<Answer>, Refused> {
+        let image = self.quorum.image();
+        match request {
+            Request::Heartbeat(heartbeat) => {
+                check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
+                self.suspicions.heard(heartbeat.broker, now.monotonic);
+                let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == Transition::None;
+                Ok(is_routine.then(|| Answer::Heartbeat(self.sessions.reply(&image, heartbeat))))
+            }
+            Request::Change(report) => match metadata::decide(&image, &self.replicas, report) {
+                Ok(decision) if !decision.records.is_empty() => Ok(None),
+                // The heartbeat that follows gets the same refusal.
+                decided => Ok(Some(Answer::Change(decided?.reply))),
+            },
+            _ => Ok(None),
+        }
+    }
+
+    /// Lets other replicas take over from suspects, also in partitions that were created after the suspicion arose. Returns the end of
+    /// the log with that change; `None` if nothing changes.
+    pub(super) fn replace_suspects(&mut self, now: Now) -> Option<LogEnd> {
+        let image = self.quorum.image();
+        let present = (self.suspicions.suspects(&image), image.end());
+        let is_new = self.replaced != present;
+        self.replaced = present;
+        if !is_new || self.replaced.0.is_empty() {
+            return None;
+        }
+        let suspects = self.replaced.0.clone();
+        // After a failure, such as a full disk, the end of the session takes care of the partitions.
+        let changed = self.change(&Intent::ReplaceSuspects(ReplaceSuspects { suspects }), now);
+        let Ok((Reply::ReplaceSuspects(partitions), Some(end))) = changed else { return None };
+        self.replaced.1 = end;
+        for &broker in &self.replaced.0 {
+            let sign = if self.suspicions.refuses(broker) { "refuses connections" } else { "is silent" };
+            tracing::warn!(broker = broker.0, partitions, "the broker {sign}; other replicas in sync take over");
+            self.sessions.depose(broker, end.offset);
+        }
+        Some(end)
+    }
+}
+
+#[cfg(test)]
+mod tests;

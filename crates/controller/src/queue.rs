@@ -1,0 +1,54 @@
+//! The requests that wait for the active controller. Those of nodes overtake those of clients, so that no flood of clients makes a node
+//! seem dead or keeps its replicas out of sync.
+
+use std::collections::VecDeque;
+
+use metadata::Intent;
+
+use crate::request::{Request, Ticket};
+
+/// The waiting requests, by their urgency.
+#[derive(Debug, Default)]
+pub(crate) struct Queue {
+    /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them change nothing, and are
+    /// answered while a decision is being committed.
+    pub(crate) signs_of_life: VecDeque<(Ticket, Request)>,
+    pub(crate) of_nodes: VecDeque<(Ticket, Request)>,
+    pub(crate) of_clients: VecDeque<(Ticket, Request)>,
+}
+
+impl Queue {
+    pub(crate) fn push(&mut self, ticket: Ticket, request: Request) {
+        let queue = match &request {
+            Request::Heartbeat(_) | Request::Change(Intent::ReportLogDirs(_)) => &mut self.signs_of_life,
+            request if request.is_of_client() => &mut self.of_clients,
+            _ => &mut self.of_nodes,
+        };
+        queue.push_back((ticket, request));
+    }
+
+    /// Removes all requests, and returns their tickets.
+    pub(crate) fn drain(&mut self) -> impl Iterator<Item = Ticket> {
+        let of_nodes = self.signs_of_life.drain(..).chain(self.of_nodes.drain(..));
+        of_nodes.chain(self.of_clients.drain(..)).map(|(ticket, _)| ticket)
+    }
+}
+
+impl Request {
+    /// Returns whether clients cause requests of this kind, so that there may be any number of them. A node has only a few of its own
+    /// under way.
+    pub fn is_of_client(&self) -> bool {
+        !matches!(
+            self,
+            Request::Heartbeat(_)
+                | Request::Change(
+                    Intent::ReportLogDirs(_)
+                        | Intent::RegisterBroker(_)
+                        | Intent::RegisterController(_)
+                        | Intent::AlterPartitions(_)
+                        | Intent::AssignReplicasToDirs(_)
+                        | Intent::AllocateProducerIds(_)
+                )
+        )
+    }
+}
