@@ -1,4 +1,7 @@
 //! Keeps all fetch sessions of a node, and evicts some for new ones when there are too many or they take too much memory.
+//!
+//! Followers have a table of their own, so consumers can neither evict their sessions nor use up the room for them.
+//! Without a session, each fetch of a follower names all its partitions, and every acknowledgement waits for that.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,9 +19,29 @@ const EVICTION_MS: i64 = 120_000;
 const BYTES_MAX: usize = 64 << 20;
 /// The largest memory of one fetch session, in bytes, so that no client can evict all others.
 const SESSION_BYTES_MAX: usize = BYTES_MAX / 8;
+/// The largest memory of all sessions of followers, and of each one, in bytes: enough for more than a million
+/// partitions. The partitions themselves take several times as much.
+const FOLLOWER_BYTES_MAX: usize = 512 << 20;
+/// The largest number of sessions of followers. Each other broker has one for each of its `num.replica.fetchers`.
+const FOLLOWER_SLOTS: usize = 10_000;
 
-/// All fetch sessions of a node. The lock is held only to look a session up or to change the table.
-pub struct FetchSessions(Mutex<Table<Arc<FetchSession>>>);
+/// All fetch sessions of a node. The lock is held only to look a session up or to change a table.
+pub struct FetchSessions(Mutex<Tables<Arc<FetchSession>>>);
+
+/// The kind of client that a fetch session belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Owner {
+    /// A consumer, or any other client that is no broker of the cluster.
+    Consumer,
+    /// A registered broker that copies partitions from this node.
+    Follower,
+}
+
+/// The sessions of consumers and those of followers. No id is in both tables.
+struct Tables<S> {
+    consumers: Table<S>,
+    followers: Table<S>,
+}
 
 /// The fetch sessions by id, with the values that decide which are evicted. `S` is the type of a session; tests use a simpler
 /// one.
@@ -61,15 +84,17 @@ impl Needed {
 }
 
 impl FetchSessions {
-    /// Creates an empty table for at most `slots` fetch sessions (`max.incremental.fetch.session.cache.slots`).
+    /// Creates an empty table for at most `slots` fetch sessions of consumers
+    /// (`max.incremental.fetch.session.cache.slots`), and for those of followers.
     pub fn new(slots: usize) -> FetchSessions {
-        FetchSessions(Mutex::new(Table::new(slots, BYTES_MAX, SESSION_BYTES_MAX)))
+        FetchSessions(Mutex::new(Tables::new(slots)))
     }
 
     /// Opens a fetch session with `partitions` and returns its id. Evicts other sessions if necessary; returns 0 when there is no
     /// room.
     pub fn open<'p>(
         &self,
+        owner: Owner,
         now_ms: i64,
         rng: &Rng,
         uses_topic_ids: bool,
@@ -77,33 +102,35 @@ impl FetchSessions {
     ) -> i32 {
         // Checked first, because building the partitions costs more than the check.
         let largest = SessionPartitions::size_of_new(partitions.clone());
-        if self.lock().victims(now_ms, Needed::by_new(largest)).is_none() {
+        if self.lock().of(owner).victims(now_ms, Needed::by_new(largest)).is_none() {
             return 0;
         }
         let partitions = SessionPartitions::new(partitions);
         let size = partitions.size();
-        let mut table = self.lock();
-        let evicted = table.make_room(now_ms, Needed::by_new(size));
+        let mut tables = self.lock();
+        // A follower that restarts leaves its session behind, and that table is too large to wait until it is full.
+        let _abandoned = tables.followers.remove_unused(now_ms);
+        let evicted = tables.of(owner).make_room(now_ms, Needed::by_new(size));
         let mut id = 0;
         if let Some(evicted) = &evicted {
             tracing::debug!(evicted = evicted.len(), "opened a fetch session");
-            id = table.new_id(rng);
-            table.insert(id, Arc::new(FetchSession::new(id, uses_topic_ids, partitions)), now_ms, size);
+            id = tables.new_id(rng);
+            tables.of(owner).insert(id, Arc::new(FetchSession::new(id, uses_topic_ids, partitions)), now_ms, size);
         }
         // Evicted sessions are dropped without the lock, because they withdraw from their partitions.
-        drop(table);
+        drop(tables);
         id
     }
 
     /// Returns the fetch session with this id; `None` when it was closed or evicted.
     pub fn find(&self, id: i32) -> Option<Arc<FetchSession>> {
-        self.lock().entries.get(&id).map(|entry| Arc::clone(&entry.session))
+        self.lock().with(id).entries.get(&id).map(|entry| Arc::clone(&entry.session))
     }
 
     /// Removes the fetch session with this id, if there is one.
     pub fn close(&self, id: i32) {
         if id != 0 {
-            let closed = self.lock().remove(id);
+            let closed = self.lock().with(id).remove(id);
             drop(closed);
         }
     }
@@ -111,16 +138,47 @@ impl FetchSessions {
     /// Records that a fetch session was used and has `size` now. Returns `false` when the session is gone, also if it was removed
     /// because its new size has no room.
     pub fn touch(&self, id: i32, now_ms: i64, size: SessionSize) -> bool {
-        let mut table = self.lock();
+        let mut tables = self.lock();
+        let table = tables.with(id);
         let evicted = table.touch(id, now_ms, size);
         let exists = table.entries.contains_key(&id);
-        drop(table);
+        drop(tables);
         drop(evicted);
         exists
     }
 
-    fn lock(&self) -> MutexGuard<'_, Table<Arc<FetchSession>>> {
+    fn lock(&self) -> MutexGuard<'_, Tables<Arc<FetchSession>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<S> Tables<S> {
+    fn new(consumer_slots: usize) -> Tables<S> {
+        Tables {
+            consumers: Table::new(consumer_slots, BYTES_MAX, SESSION_BYTES_MAX),
+            followers: Table::new(FOLLOWER_SLOTS, FOLLOWER_BYTES_MAX, FOLLOWER_BYTES_MAX),
+        }
+    }
+
+    fn of(&mut self, owner: Owner) -> &mut Table<S> {
+        match owner {
+            Owner::Consumer => &mut self.consumers,
+            Owner::Follower => &mut self.followers,
+        }
+    }
+
+    /// Returns the table that has the session `id`, if either has it.
+    fn with(&mut self, id: i32) -> &mut Table<S> {
+        if self.followers.entries.contains_key(&id) { &mut self.followers } else { &mut self.consumers }
+    }
+
+    fn new_id(&mut self, rng: &Rng) -> i32 {
+        loop {
+            let id = i32::try_from(rng.below(i32::MAX as u64)).unwrap_or(0);
+            if id != 0 && !self.with(id).entries.contains_key(&id) {
+                return id;
+            }
+        }
     }
 }
 
@@ -159,13 +217,11 @@ impl<S> Table<S> {
         Some(victims)
     }
 
-    fn new_id(&self, rng: &Rng) -> i32 {
-        loop {
-            let id = i32::try_from(rng.below(i32::MAX as u64)).unwrap_or(0);
-            if id != 0 && !self.entries.contains_key(&id) {
-                return id;
-            }
-        }
+    /// Removes and returns the sessions that were not used for `EVICTION_MS`.
+    fn remove_unused(&mut self, now_ms: i64) -> Vec<S> {
+        let unused = self.by_use.iter().take_while(|(used_ms, _)| now_ms.saturating_sub(*used_ms) > EVICTION_MS);
+        let unused: Vec<i32> = unused.map(|&(_, id)| id).collect();
+        unused.into_iter().filter_map(|id| self.remove(id)).collect()
     }
 
     fn insert(&mut self, id: i32, session: S, now_ms: i64, size: SessionSize) {

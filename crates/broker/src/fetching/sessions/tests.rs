@@ -68,9 +68,25 @@ fn a_table_without_slots_takes_no_session() {
 
 #[test]
 fn new_ids_are_positive_and_unique() {
-    let table = table(10, 100, &[(1, 0, 1)]);
-    let rng = Rng::seeded(7);
-    assert!((0..1_000).map(|_| table.new_id(&rng)).all(|id| id > 1));
+    for owner in [Owner::Consumer, Owner::Follower] {
+        let mut tables = Tables::new(10);
+        let taken = tables.new_id(&Rng::seeded(7));
+        tables.of(owner).insert(taken, taken, 0, size(1));
+        let rng = Rng::seeded(7);
+        assert!((0..1_000).map(|_| tables.new_id(&rng)).all(|id| id > 0 && id != taken));
+    }
+}
+
+#[test]
+fn consumers_evict_no_session_of_a_follower() {
+    let (mut tables, old) = (Tables::new(1), EVICTION_MS + 1);
+    for (owner, id) in [(Owner::Consumer, 1), (Owner::Follower, 2)] {
+        assert_eq!(tables.of(owner).make_room(0, new_session(5)), Some(vec![]), "{owner:?}");
+        tables.of(owner).insert(id, id, 0, size(5));
+    }
+    assert_eq!(tables.of(Owner::Consumer).make_room(old, new_session(9)), Some(vec![1]));
+    assert_eq!(tables.with(2).remove_unused(EVICTION_MS), [0; 0]);
+    assert_eq!(tables.with(2).remove_unused(old), [2]);
 }
 
 #[test]

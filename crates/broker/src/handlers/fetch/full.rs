@@ -22,6 +22,7 @@ use crate::fetching::partition_read::{
 };
 use crate::fetching::sender::Sender;
 use crate::fetching::session_partitions::NewSessionPartition;
+use crate::fetching::sessions::Owner;
 use crate::listener_view::ListenerView;
 use crate::node::Node;
 use crate::partition::{Partition, ReadEnd, WaiterId};
@@ -125,7 +126,12 @@ impl FullFetch {
             read,
         });
         let uses_topic_ids = self.responder.version() >= TOPIC_IDS_FROM;
-        node.fetch_sessions.open(node.clock.now_ms(), &node.rng, uses_topic_ids, partitions)
+        let is_other_broker = |id| id != node.config.node_id && node.view().image().broker(id).is_some();
+        let owner = match &self.sender {
+            Sender::Follower(follower) if is_other_broker(follower.id) => Owner::Follower,
+            _ => Owner::Consumer,
+        };
+        node.fetch_sessions.open(owner, node.clock.now_ms(), &node.rng, uses_topic_ids, partitions)
     }
 
     fn partitions(&self) -> impl Iterator<Item = &PartitionFetch> {
