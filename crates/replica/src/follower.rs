@@ -78,6 +78,12 @@ pub(crate) struct Follower {
     is_idle: bool,
     /// `true` if the follower has not caught up for `replica.lag.time.max.ms`.
     pub(crate) is_late: bool,
+    /// `true` if the controller has removed or refused the follower, and it has not fetched since. Its broker may
+    /// be dead or cut off, whatever the follower had before.
+    pub(crate) awaits_fetch: bool,
+    /// `true` if the follower's latest fetch had more records than the one before, and is not older than
+    /// `replica.lag.time.max.ms`.
+    is_advancing: bool,
     /// The broker epoch in which the follower may not become in sync, according to the cluster metadata.
     barred_epoch: Option<i64>,
     /// The number of times that the controller has refused to take the follower into the in-sync set.
@@ -96,6 +102,8 @@ impl Follower {
             caught_up_at: in_sync_since,
             is_idle: false,
             is_late: in_sync_since.is_none(),
+            awaits_fetch: false,
+            is_advancing: false,
             barred_epoch: None,
             refusals: 0,
         }
@@ -137,6 +145,8 @@ impl Follower {
         }
         self.caught_up_at = self.caught_up_at.max(caught_up_at);
         self.is_idle = false;
+        self.awaits_fetch = false;
+        self.is_advancing = !is_same_process || self.end.is_none_or(|noted| end > noted.offset);
         self.latest_fetch = Some((now, fetch.leader_end));
         self.broker_epoch = fetch.broker_epoch;
         self.end = Some(fetch.position);
@@ -160,12 +170,19 @@ impl Follower {
         }
         self.is_idle = has_all;
         self.is_late = self.caught_up_at.is_none_or(|at| now.saturating_sub(at) > max_lag);
+        self.is_advancing &= self.latest_fetch.is_some_and(|(at, _)| now.saturating_sub(at) <= max_lag);
         self.barred_epoch = Some(self.broker_epoch).filter(|epoch| registered_epoch != Some(*epoch));
     }
 
     /// Returns whether the follower may become in sync, as far as is known.
     pub(crate) fn may_join(&self) -> bool {
-        self.barred_epoch != Some(self.broker_epoch)
+        !self.awaits_fetch && self.barred_epoch != Some(self.broker_epoch)
+    }
+
+    /// Returns whether the follower still copies the log: it has caught up lately, or it gets on. While too few
+    /// replicas are in sync the high watermark stands, so a follower that has stopped has all committed records, too.
+    pub(crate) fn is_copying(&self) -> bool {
+        !self.is_late || self.is_advancing
     }
 
     /// Gives the follower time to catch up, because it becomes in sync at `now`.

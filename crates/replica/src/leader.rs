@@ -138,6 +138,22 @@ impl Leader {
         self.request.is_none() && self.newcomer().is_some()
     }
 
+    /// Returns whether `follower` must fetch again before it may become in sync, even if it has all records. In a
+    /// fetch session (KIP-227), the caller then takes its next request for a fetch of this partition, too.
+    pub fn awaits_fetch(&self, follower: BrokerId) -> bool {
+        self.followers.iter().any(|one| one.id == follower && one.awaits_fetch)
+    }
+
+    /// Returns whether [`Leader::awaits_fetch`] for any follower.
+    pub fn awaits_fetches(&self) -> bool {
+        self.followers.iter().any(|follower| follower.awaits_fetch)
+    }
+
+    /// Notes that the result of a request that is in flight will not reach this leader, so it is sent again.
+    pub fn repeat_request(&mut self) {
+        self.request.iter_mut().for_each(|request| request.is_sent = false);
+    }
+
     /// Notes whether the disk of this leader is full. While it is, another replica should lead.
     pub fn set_full(&mut self, is_full: bool) {
         self.resignation = match (is_full, self.resignation) {
@@ -196,6 +212,7 @@ impl Leader {
                 for follower in &mut self.followers {
                     if alteration.contains(follower.id) && !self.term.isr.contains(&follower.id) {
                         follower.refusals += 1;
+                        follower.awaits_fetch = true;
                     }
                 }
                 self.request = None;
@@ -215,13 +232,14 @@ impl Leader {
         self.followers.iter().map(|follower| follower.progress(self.term.isr.contains(&follower.id)))
     }
 
-    /// Notes that now the replicas in `isr` are in sync. The others no longer hold back the high watermark until they have caught up
-    /// again.
+    /// Notes that now the replicas in `isr` are in sync. Those that leave hold nothing back until they have caught
+    /// up again, and don't return without a new fetch.
     fn replace_in_sync(&mut self, isr: &[BrokerId]) {
         for follower in &mut self.followers {
             if self.term.isr.contains(&follower.id) && !isr.contains(&follower.id) {
-                follower.is_late = true;
+                (follower.is_late, follower.awaits_fetch) = (true, true);
             }
+            follower.awaits_fetch &= !isr.contains(&follower.id);
         }
     }
 
@@ -259,6 +277,7 @@ impl Leader {
         let is_ready = |follower: &&Follower| {
             !self.term.isr.contains(&follower.id)
                 && follower.may_join()
+                && follower.is_copying()
                 && follower.end.is_some_and(|end| end.offset >= needed)
         };
         self.followers.iter().filter(is_ready).min_by_key(|follower| follower.refusals).map(|follower| follower.id)

@@ -227,7 +227,8 @@ impl Hosting {
         }
         let (_, metadata) =
             topic.partitions().find(|(one, _)| *one == index).expect("the metadata has every partition of the view");
-        let next = self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailable::from));
+        let next =
+            self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailable::from), Some(partition));
         let replaced = |one: &HostedPartition| match one {
             HostedPartition::Open(one) if Arc::ptr_eq(one, partition) => next.clone(),
             other => other.clone(),
@@ -355,7 +356,7 @@ impl Hosting {
                     return HostedPartition::Elsewhere;
                 }
                 let log = logs.next().expect("the opener returns one result for each needed log");
-                self.partition(topic, index, partition, settings, log)
+                self.partition(topic, index, partition, settings, log, None)
             };
             let partitions = topic.partitions().map(partition).collect();
             HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions }
@@ -377,6 +378,7 @@ impl Hosting {
     }
 
     /// Puts an opened log in service as a partition. Logs the error when the log could not be opened; the partition is offline then.
+    /// `moved` is the partition that had the log in another log directory until now.
     fn partition(
         &self,
         topic: &Topic,
@@ -384,6 +386,7 @@ impl Hosting {
         partition: &metadata::Partition,
         settings: &Arc<TopicSettings>,
         log: Result<Log, LogUnavailable>,
+        moved: Option<&Partition>,
     ) -> HostedPartition {
         let log = log.inspect_err(|error| match error {
             // The start has logged this error already. Later attempts repeat it every 30 s.
@@ -402,6 +405,7 @@ impl Hosting {
             let alterations = self.replication.alterations.clone();
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
             let open = Arc::new(open);
+            moved.into_iter().for_each(|moved| open.continue_from(moved));
             open.follow(partition, self.broker, self.opener.clock.monotonic());
             HostedPartition::Open(open)
         };

@@ -21,7 +21,7 @@ use wire::messages::fetch::FetchRequest;
 use super::limits::FetchLimits;
 use super::partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TopicKey};
 use super::sender::{Sender, is_from_follower};
-use crate::partition::{Partition, SessionChanges, WaiterId};
+use crate::partition::{Partition, ReadEnd, SessionChanges, WaiterId};
 use crate::view::View;
 
 /// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need not name
@@ -61,6 +61,9 @@ pub struct SessionPartitions {
     /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the session.
     changes: Arc<SessionChanges>,
     name_bytes: usize,
+    /// `true` from the arrival of a request until its first complete read attempt. Only then is the client known to be
+    /// alive.
+    is_new_request: bool,
 }
 
 struct SessionPartition {
@@ -146,7 +149,9 @@ impl SessionPartitions {
             added.answered(read);
             added.is_first = !read.has_succeeded();
             added.next_position = read.next_position(request.fetch_offset);
-            if added.is_unchanged(read) && added.register(number, &new.changes) {
+            // A follower may have left the in-sync set while its fetch waited. The next read attempt finds that out.
+            let is_follower = request.end == ReadEnd::LogEnd;
+            if added.is_unchanged(read) && added.register(number, &new.changes) && !is_follower {
                 added.is_queued = false;
             }
         }
@@ -180,6 +185,7 @@ impl SessionPartitions {
     /// Applies the changes of a fetch request to the session: first adds or changes partitions, then removes others.
     pub fn update(&mut self, view: &View, version: i16, request: &FetchRequest<'_>) {
         let is_follower = is_from_follower(version, request);
+        self.is_new_request = true;
         for topic in request.topics.iter() {
             let fetched = FetchedTopic::of_request(view, version, &topic);
             for partition in topic.partitions.iter() {
@@ -270,13 +276,15 @@ impl SessionPartitions {
             let Some(number) = self.queue.pop_front() else { break };
             let Some(queued) = &mut self.by_number[number as usize] else { continue };
             let max_bytes = limits.remaining(result.totals.bytes, queued.request.max_bytes());
+            // Each request of a session repeats the offsets that it doesn't change.
+            queued.is_first = queued.is_first || self.is_new_request && queued.is_awaited(sender);
             let read = queued.read(view, sender, max_bytes, result.totals.bytes == 0, mode);
             if read.needs_disk {
                 self.queue.push_front(number);
                 result.needs_disk = true;
                 break;
             }
-            if queued.registration.is_some() && queued.is_unchanged(&read) {
+            if queued.registration.is_some() && queued.is_unchanged(&read) && !queued.is_awaited(sender) {
                 queued.is_queued = false;
                 continue;
             }
@@ -284,6 +292,7 @@ impl SessionPartitions {
             result.totals.add(&queued.request, &read, max_bytes);
             result.parts.push((number, read));
         }
+        self.is_new_request &= result.needs_disk;
         result
     }
 
@@ -302,7 +311,10 @@ impl SessionPartitions {
                     queued.count_sent(sender, records.len.into());
                     with_records.push(number);
                 }
-                None if queued.is_unchanged(&read) && queued.register(number, &self.changes) => {
+                None if queued.is_unchanged(&read)
+                    && queued.register(number, &self.changes)
+                    && !queued.is_awaited(sender) =>
+                {
                     queued.is_queued = false
                 }
                 None => self.queue.push_back(number),
@@ -364,6 +376,8 @@ impl SessionPartition {
         }
         // A partition that retires ends all registrations.
         (self.registration, self.next_position) = (None, None);
+        // The one in its place may not know how far a follower has got, and an idle follower doesn't say it again.
+        self.is_first = true;
         let found = self.topic.partition(view, &self.request).map(Arc::clone);
         self.partition = found.as_ref().map(Arc::downgrade).map_err(|code| *code);
         found
@@ -388,6 +402,13 @@ impl SessionPartition {
             }
             Err(code) => PartitionRead::failed(code),
         }
+    }
+
+    /// Returns whether `sender` is a follower whose next request the partition must hear of, even if it has all
+    /// records.
+    fn is_awaited(&self, sender: &Sender) -> bool {
+        let Sender::Follower(follower) = sender else { return false };
+        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.awaits_fetch(follower.id))
     }
 
     /// Notes what the client learns from a response that contains `read`.

@@ -34,6 +34,7 @@ impl Partition {
         self.log.with(|_| apply()).unwrap_or_else(|_| apply());
         // Fewer replicas may be in sync, which the high watermark no longer waits for.
         self.advance_high_watermark();
+        self.call_for_fetches();
         if before != next {
             self.wake_all();
         }
@@ -176,7 +177,36 @@ impl Partition {
         if let Some(replication) = self.replication.get() {
             replication.with_leader(|leader| leader.altered(alteration, outcome));
             self.advance_high_watermark();
+            self.call_for_fetches();
         }
+    }
+
+    /// Returns whether the replica of `broker` must fetch again before it may become in sync, even if it has all
+    /// records.
+    pub fn awaits_fetch(&self, broker: BrokerId) -> bool {
+        self.replication.get().and_then(|of| of.with_leader(|leader| leader.awaits_fetch(broker))).unwrap_or(false)
+    }
+
+    /// Has the fetch sessions of followers look at this partition, if [`Partition::awaits_fetch`] for one of them.
+    fn call_for_fetches(&self) {
+        if let Some(replication) = self.replication.get()
+            && replication.with_leader(|leader| leader.awaits_fetches()) == Some(true)
+        {
+            replication.follower_waiters.notify_all();
+        }
+    }
+
+    /// Continues the work of `moved`, the same replica before its log moved to another log directory. Must be called
+    /// before [`Partition::follow`].
+    ///
+    /// The leader epoch goes on, so the leader must not forget a follower that it has proposed as in sync, nor how far
+    /// the followers have got. Their file positions hold in the copy, too.
+    pub fn continue_from(self: &Arc<Self>, moved: &Partition) {
+        let Some(replication) = moved.replication.get().filter(|_| moved.reader.end() == self.reader.end()) else {
+            return;
+        };
+        self.replication.get_or_init(|| Box::new(replication.hand_over()));
+        self.alterations.add(self);
     }
 
     /// Returns the progress of each follower; nothing if there are none, or this node doesn't lead the partition.

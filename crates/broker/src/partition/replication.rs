@@ -57,6 +57,14 @@ impl Replication {
         }
     }
 
+    /// Returns this state for the partition that replaces this one. The result of a change of the in-sync set that is
+    /// in flight comes here, so the other one requests it again.
+    pub fn hand_over(&self) -> Replication {
+        let mut leader = self.lock().take();
+        leader.iter_mut().for_each(Leader::repeat_request);
+        Replication { leader: Mutex::new(leader), ..Replication::new(self.high_watermark()) }
+    }
+
     /// Drops the followers' progress, because this node no longer leads the partition.
     pub fn stop_leading(&self) {
         *self.lock() = None;

@@ -195,6 +195,36 @@ fn an_idle_follower_has_time_to_catch_up_once_there_is_something_new() {
     assert_eq!(wanted(&mut leader, 50, at(1_046)), Some(vec![1]));
 }
 
+/// While too few replicas are in sync, the high watermark stands, and a silent follower has all committed records.
+#[test]
+fn a_late_follower_returns_only_when_it_gets_on() {
+    let mut leader = leader(&[1, 2]);
+    leader.fetched(&fetch(2, 40, 40), at(1)).unwrap();
+    leader.high_watermark(position(40), 2);
+    let leaving = leader.alteration(Offset(60), &all_may_join, MAX_LAG, at(40)).unwrap();
+    leader.altered(&leaving, Accepted { isr: ids(&[1]), partition_epoch: 8 });
+    assert_eq!(wanted(&mut leader, 60, at(40)), None, "it is silent");
+    leader.fetched(&fetch(2, 40, 60), at(41)).unwrap();
+    assert_eq!(wanted(&mut leader, 60, at(41)), None, "it fetches, but can't store the records");
+    leader.fetched(&fetch(2, 50, 60), at(42)).unwrap();
+    assert_eq!(wanted(&mut leader, 60, at(42)), Some(vec![1, 2]));
+}
+
+#[test]
+fn a_follower_that_the_controller_removes_or_refuses_counts_again_after_its_next_fetch() {
+    let mut leader = leader(&[1, 2, 3]);
+    [2, 3].into_iter().for_each(|id| leader.fetched(&fetch(id, 40, 40), at(1)).unwrap());
+    leader.update(term(8, &[1, 2]), at(2));
+    assert!(leader.awaits_fetch(BrokerId(3)) && !leader.awaits_fetch(BrokerId(2)));
+    assert_eq!(wanted(&mut leader, 40, at(2)), None, "although it has all records");
+    leader.fetched(&fetch(3, 40, 40), at(3)).unwrap();
+    let joining = leader.alteration(Offset(40), &all_may_join, MAX_LAG, at(3)).unwrap();
+    leader.altered(&joining, NotApplied);
+    assert_eq!(wanted(&mut leader, 40, at(3)), None);
+    leader.fetched(&fetch(2, 50, 50), at(4)).unwrap();
+    assert_eq!(leader.high_watermark(position(50), 2), position(50));
+}
+
 #[test]
 fn one_change_at_a_time_is_in_flight() {
     // What follows after each outcome of a request to take in broker 3: the committed set, and the next request.
@@ -317,6 +347,7 @@ fn a_follower_that_the_controller_refuses_keeps_no_other_out() {
         let request = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();
         wishes.push(request.isr[1].0.0);
         leader.altered(&request, NotApplied);
+        leader.fetched(&fetch(request.isr[1].0.0, 20, 20), at(1)).unwrap();
     }
     assert_eq!(wishes, [2, 3, 2, 3]);
 }

@@ -129,3 +129,46 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
     assert_eq!(is_due(&mut session), Some(1));
     assert_eq!(is_due(&mut session), None, "the follower knows it now");
 }
+
+/// Opens the session of the follower on broker 2 with an empty partition, which this node leads in epoch 1.
+fn idle_follower(view: &View, partition: &Arc<Partition>) -> (SessionPartitions, Sender) {
+    follow(partition, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), 1));
+    let requested = FetchPartition { current_leader_epoch: 1, partition_max_bytes: 1000, ..Default::default() };
+    let leader = LeaderSide { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
+    let sender = Sender::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
+    let mut session = open(view, partition, PartitionRequest::new(&requested, 18, true), &sender, || {});
+    respond(&mut session, view, &sender);
+    assert!(session.queue.is_empty(), "an idle partition costs nothing");
+    (session, sender)
+}
+
+fn respond(session: &mut SessionPartitions, view: &View, sender: &Sender) {
+    let read = session.read(view, sender, &LIMITS, ReadMode::CachedOnly);
+    session.take_changes(read, sender);
+}
+
+#[test]
+fn an_idle_follower_that_has_left_the_in_sync_set_is_heard_with_its_next_request() {
+    let partition = partition();
+    let view = view(&partition);
+    let (mut session, sender) = idle_follower(&view, &partition);
+    let mut without = assignment(&[THIS, 2], &[THIS], Some(THIS), 1);
+    without.partition_epoch += 1;
+    follow(&partition, &without);
+    respond(&mut session, &view, &sender);
+    assert!(partition.awaits_fetch(BrokerId(2)), "a request from before says nothing about the follower now");
+    session.update(&view, 18, &FetchRequest::default());
+    respond(&mut session, &view, &sender);
+    assert!(!partition.awaits_fetch(BrokerId(2)));
+    assert!(session.queue.is_empty());
+}
+
+#[test]
+fn a_partition_that_replaces_another_one_learns_the_offset_of_an_idle_follower() {
+    let (old, new) = (partition(), partition());
+    let (mut session, sender) = idle_follower(&view(&old), &old);
+    old.retire_to_move().unwrap();
+    follow(&new, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), 1));
+    respond(&mut session, &view(&new), &sender);
+    assert_eq!(new.followers()[0].end, Some(Offset(0)));
+}
