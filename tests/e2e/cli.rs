@@ -4,6 +4,7 @@
 
 mod describe;
 mod produce;
+mod refused;
 
 use std::process::{Command, Output};
 

@@ -3,10 +3,12 @@
 mod bad_requests;
 mod configs;
 mod controllers;
+mod defaults;
 mod founding;
 mod invited;
 mod joining;
 mod refusals;
+mod status;
 
 use std::time::Instant;
 
@@ -14,11 +16,20 @@ use serde_json::Value;
 
 use crate::cli::{json_lines, ottla};
 use crate::harness::{Broker, PATIENCE};
-use crate::tools::output_of;
+use crate::tools::run;
 
-/// Returns the first JSON object that `ottla` prints for `args` when it asks `broker`.
+/// Returns the first JSON object that `ottla` prints for `args` when it asks `broker`. The command must succeed, but
+/// may first report for a while that the cluster has no quorum.
 pub fn shown(broker: &Broker, args: &[&str]) -> Value {
-    json_lines(&output_of(&mut ottla(broker, &[args, &["--json"]].concat()), b"")).remove(0)
+    let begun = Instant::now();
+    loop {
+        let ended = run(&mut ottla(broker, &[args, &["--json"]].concat()), b"");
+        if ended.status.success() {
+            return json_lines(&ended.stdout).remove(0);
+        }
+        let said = String::from_utf8_lossy(&ended.stderr);
+        assert!(said.contains("no quorum") && begun.elapsed() < PATIENCE, "`ottla {}`: {said}", args.join(" "));
+    }
 }
 
 /// Asks `broker` with `args` until `is_reached` accepts the JSON object that `ottla` prints. Panics after [`PATIENCE`].

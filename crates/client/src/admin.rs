@@ -12,6 +12,7 @@ mod reassignments;
 mod records;
 mod replicas;
 mod resources;
+mod status;
 mod transactions;
 mod users;
 
@@ -19,7 +20,9 @@ use std::collections::BTreeMap;
 
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use tokio::time::Instant;
-use wire::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse};
+use wire::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
+};
 use wire::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse};
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -36,6 +39,7 @@ pub use reassignments::Reassignment;
 pub use records::DeleteBefore;
 pub use replicas::{Follower, LogCompaction, Replica};
 pub use resources::{Config, ConfigOrigin, ConfigResource};
+pub use status::{NodeDescription, NodeStatus, OverriddenSetting};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
 pub use users::{ScramCredentialInfo, ScramUser};
 
@@ -65,6 +69,29 @@ impl NewTopic {
     /// Creates the description of a topic to create, with the broker's default for all settings.
     pub fn new(name: impl Into<String>) -> NewTopic {
         NewTopic { name: name.into(), partitions: None, replication_factor: None, configs: Vec::new() }
+    }
+}
+
+/// A topic that was just created (KIP-525). Values are `None` if the client may not describe the topic's configs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CreatedTopic {
+    /// The number of partitions.
+    pub partitions: Option<u32>,
+    /// The number of replicas of each partition.
+    pub replication_factor: Option<u16>,
+    /// The value of `min.insync.replicas` that applies to the topic.
+    pub min_insync_replicas: Option<u32>,
+}
+
+impl CreatedTopic {
+    fn from_wire(topic: &CreatableTopicResult<'_>) -> CreatedTopic {
+        let min = topic.configs.iter().flatten().find(|config| config.name == "min.insync.replicas");
+        CreatedTopic {
+            partitions: u32::try_from(topic.num_partitions).ok(),
+            replication_factor: u16::try_from(topic.replication_factor).ok(),
+            min_insync_replicas: min.and_then(|config| config.value?.trim().parse().ok()),
+        }
     }
 }
 
@@ -120,6 +147,18 @@ impl Admin {
     /// # Errors
     /// The broker did not respond. Some of the topics may have been created.
     pub async fn create_topics(&self, topics: &[NewTopic]) -> Result<Outcomes<String, ()>, RequestError> {
+        let outcomes = self.create_and_describe_topics(topics).await?.into_iter();
+        Ok(outcomes.map(|(name, outcome)| (name, outcome.map(drop))).collect())
+    }
+
+    /// Creates topics like [`Admin::create_topics`], and returns the values that the cluster has chosen for each.
+    ///
+    /// # Errors
+    /// The broker did not respond. Some of the topics may have been created.
+    pub async fn create_and_describe_topics(
+        &self,
+        topics: &[NewTopic],
+    ) -> Result<Outcomes<String, CreatedTopic>, RequestError> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
             timeout_ms: self.timeout_ms(),
@@ -128,7 +167,11 @@ impl Admin {
         // The request is not repeated when the connection ends, because the topics may exist already.
         let frame = self.client.any_connection().await?.call(&request).await?;
         let response = frame.read::<CreateTopicsResponse<'_>>()?;
-        Ok(response.topics.iter().map(|topic| outcome(topic.name, topic.error_code, topic.error_message)).collect())
+        let created = |topic: CreatableTopicResult<'_>| {
+            let (name, checked) = outcome(topic.name, topic.error_code, topic.error_message);
+            (name, checked.map(|()| CreatedTopic::from_wire(&topic)))
+        };
+        Ok(response.topics.iter().map(created).collect())
     }
 
     /// Deletes topics with their records. Each has a result of its own.

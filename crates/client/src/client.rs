@@ -27,6 +27,8 @@ const CREATING_TOPIC_TRIES: u32 = 30;
 #[derive(Clone)]
 pub struct Client {
     shared: Arc<Shared>,
+    /// The address that gets the requests which any broker could take; `None` for any broker that can be reached.
+    pinned: Option<Arc<Address>>,
 }
 
 /// The error of [`Client::connect`] and its variants: the client could not be created.
@@ -121,8 +123,24 @@ impl Client {
     }
 
     async fn connect_any(bootstrap: &str, config: ClientConfig, protection: Protection) -> Result<Client, ClientError> {
+        let client = Client::unconnected(bootstrap, config, protection.sasl, protection.tls)?;
+        client.metadata(Some(&[]), false).await?;
+        Ok(client)
+    }
+
+    /// Creates a client that connects only with its first request, for tools that must work while brokers don't
+    /// respond. `login` and `tls` are as in [`Client::connect_as`].
+    ///
+    /// # Errors
+    /// The addresses are invalid.
+    pub fn unconnected(
+        bootstrap: &str,
+        config: ClientConfig,
+        login: Option<Sasl>,
+        tls: Option<Tls>,
+    ) -> Result<Client, AddressError> {
         let shared = Shared {
-            connecting: config.connecting(protection),
+            connecting: config.connecting(Protection { tls, sasl: login }),
             config,
             bootstrap: Address::parse_list(bootstrap)?,
             slots: Mutex::default(),
@@ -130,9 +148,17 @@ impl Client {
             clock: Clock::real(),
             rng: Rng::os(),
         };
-        let client = Client { shared: Arc::new(shared) };
-        client.metadata(Some(&[]), false).await?;
-        Ok(client)
+        Ok(Client { shared: Arc::new(shared), pinned: None })
+    }
+
+    /// Returns the addresses at which the client first looks for the cluster.
+    pub fn bootstrap(&self) -> &[Address] {
+        &self.shared.bootstrap
+    }
+
+    /// Returns a client with the same connections, for which "any broker" is the one at `address`.
+    pub(crate) fn pinned(&self, address: &Address) -> Client {
+        Client { shared: Arc::clone(&self.shared), pinned: Some(Arc::new(address.clone())) }
     }
 
     pub(crate) fn config(&self) -> &ClientConfig {
@@ -310,6 +336,9 @@ impl Client {
 
     /// Returns a connection to any broker that can be reached. Tries the known brokers first, then the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Arc<Connection>, ConnectError> {
+        if let Some(address) = &self.pinned {
+            return self.connection(address, Purpose::Requests).await;
+        }
         let mut addresses: Vec<Address> = self.known().brokers.values().cloned().collect();
         addresses.extend(self.shared.bootstrap.iter().cloned());
         let mut first_error = None;

@@ -50,11 +50,11 @@ mod transactions;
 #[doc(inline)]
 pub use access::{Acl, AclFilter, Operation, Pattern, PatternFilter, Permission, ResourceType};
 pub use admin::{
-    AccessDecision, AccessQuestion, Admin, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource, DeleteBefore,
-    Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LogCompaction, LogDescription, LogReads,
-    MemberToRemove, NewTopic, OffsetFound, OffsetSpec, OpenTransaction, PartitionLag, Quorum, QuorumReplica,
-    QuotaOwner, Quotas, Reassignment, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, TopicConfig,
-    TransactionDescription, TransactionListing,
+    AccessDecision, AccessQuestion, Admin, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource, CreatedTopic,
+    DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LogCompaction, LogDescription,
+    LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus, OffsetFound, OffsetSpec, OpenTransaction,
+    OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner, Quotas, Reassignment, RegisteredBroker,
+    Replica, ScramCredentialInfo, ScramUser, TopicConfig, TransactionDescription, TransactionListing,
 };
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;

@@ -76,6 +76,18 @@ impl Topic {
         self.partition(index).map(|partition| partition.leader).filter(|leader| *leader != BrokerId::NONE)
     }
 
+    /// Returns the error for a partition without a leader, with the reason if the metadata tells one.
+    pub(crate) fn no_leader(&self, index: PartitionIndex) -> Refusal {
+        let offline =
+            self.partition(index).filter(|one| one.replicas.iter().all(|id| one.offline_replicas.contains(id)));
+        let message = offline.map(|partition| match &partition.replicas[..] {
+            [only] => format!("it has no leader, because its only replica, on broker {only}, is offline"),
+            _ => "it has no leader, because all its replicas are offline".to_owned(),
+        });
+        let subject = format!("partition {index} of topic `{}`", self.name);
+        Refusal { subject, code: ErrorCode::LEADER_NOT_AVAILABLE, message }
+    }
+
     fn from_wire(topic: &MetadataResponseTopic<'_>) -> Topic {
         let mut partitions: Vec<_> =
             topic.partitions.iter().map(|partition| Partition::from_wire(&partition)).collect();

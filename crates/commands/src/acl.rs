@@ -190,6 +190,10 @@ impl Resources {
         if named.is_empty() {
             return Err(Failure::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
         }
+        // The cluster would refuse the rules for this resource, and take the others.
+        if let Some((kind, _)) = named.iter().find(|(_, name)| name.is_empty()) {
+            return Err(Failure::usage(format!("the name of a {kind} must not be empty")));
+        }
         let exists = |kind: ResourceType, operation: Operation| {
             operation == Operation::All || kind.operations().contains(&operation)
         };

@@ -1,20 +1,24 @@
 //! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, and empties and removes nodes.
 
+mod answers;
 mod drain;
-mod nodes;
+mod node;
+mod overview;
+mod problems;
 mod recover;
 mod remove;
 mod replication;
+mod survey;
 
-use client::{Admin, Quorum};
+use client::Quorum;
 use serde_json::{Value, json};
 
 use crate::connect::Connect;
 use crate::failure::Failure;
 use crate::output::{Output, table};
-use crate::text::time;
-use nodes::Overview;
-use replication::Replication;
+use crate::text::{plural, time};
+use overview::Overview;
+use survey::{QuorumState, Survey};
 
 /// Show the nodes of the cluster, their partitions, and the metadata quorum; empty and remove nodes
 #[derive(Debug, clap::Args)]
@@ -23,21 +27,33 @@ use replication::Replication;
     after_help = "\
 Examples:
   ottla cluster
+  ottla cluster --check
   ottla cluster quorum
   ottla cluster drain 3
   ottla cluster remove 3
-  ottla cluster --json | jq -r .cluster"
+  ottla cluster --json | jq -r .cluster
+
+The exit code is 1 if the cluster has no quorum, and with --check if it has any problem."
 )]
 pub struct Args {
     #[command(subcommand)]
     command: Option<Command>,
+    #[command(flatten)]
+    describe: Describe,
+}
+
+#[derive(Debug, clap::Args)]
+struct Describe {
+    /// Fail if anything is wrong, such as a node that is down or a replica out of sync; for rolling restarts
+    #[arg(long)]
+    check: bool,
 }
 
 #[derive(Debug, clap::Subcommand)]
 enum Command {
     /// Show the nodes, the number of partitions without a leader or with replicas out of sync, and what is wrong (default)
     #[command(after_help = "Example:\n  ottla cluster describe --json | jq '.brokers[].address'")]
-    Describe,
+    Describe(Describe),
     /// Show the nodes of the metadata quorum, and the lag of each one
     #[command(after_help = "Example:\n  ottla cluster quorum --json | jq .leader")]
     Quorum,
@@ -54,28 +70,43 @@ enum Command {
 
 /// Runs a subcommand of `ottla cluster`; `describe` if none is given.
 pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
-    let command = args.command.unwrap_or(Command::Describe);
-    if let Command::Recover(args) = command {
-        return recover::run(&args, output);
+    let command = match args.command.unwrap_or(Command::Describe(args.describe)) {
+        Command::Recover(args) => return recover::run(&args, output),
+        command => command,
+    };
+    let client = connect.unconnected()?;
+    let survey = Survey::take(&client).await?;
+    if let Command::Describe(args) = &command {
+        return describe(args, &survey, output).await;
     }
-    let admin = connect.client().await?.admin();
-    match command {
-        Command::Quorum => quorum(&admin.describe_quorum().await?, output),
-        Command::Drain(args) => drain::run(&args, &admin, output).await,
-        Command::Remove(args) => remove::run(&args, &admin, output).await,
-        Command::Describe | Command::Recover(_) => describe(&admin, output).await,
+    // All other commands need the active controller, and would wait for it without a word.
+    if let Some(outage) = survey.outage() {
+        return Err(outage);
+    }
+    // From here on the client may use all brokers, so that a long drain survives the restart of one.
+    survey.admin.describe_cluster().await?;
+    match (command, survey.quorum) {
+        (Command::Drain(args), _) => drain::run(&args, &client.admin(), output).await,
+        (Command::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
+        (_, QuorumState::Working(described)) => quorum(&described, output),
+        (_, QuorumState::Untold(error)) => Err(error.into()),
+        (_, QuorumState::Lost) => unreachable!("a lost quorum is an outage"),
     }
 }
 
-async fn describe(admin: &Admin, output: Output) -> Result<(), Failure> {
-    let (cluster, topics) = (admin.describe_cluster().await?, admin.list_topics().await?);
-    // Brokers of other kinds may lack these two requests.
-    let (registered, quorum) = (admin.list_registered_brokers().await.ok(), admin.describe_quorum().await.ok());
-    let replication = Replication::load(&cluster, &topics, admin).await?;
-    let overview = Overview::new(&cluster, registered.unwrap_or_default(), &topics, quorum.as_ref(), replication);
-    match output.json {
-        true => Ok(output.line("", &overview.json())?),
-        false => overview.print(output),
+async fn describe(args: &Describe, survey: &Survey, output: Output) -> Result<(), Failure> {
+    let overview = Overview::load(survey).await?;
+    if output.json {
+        output.line("", &overview.json())?
+    } else {
+        overview.print(output)?
+    }
+    match (survey.outage(), overview.problems().len()) {
+        (Some(outage), _) => Err(outage),
+        (None, problems @ 1..) if args.check => {
+            Err(Failure::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
+        }
+        (None, _) => Ok(()),
     }
 }
 

@@ -39,6 +39,13 @@ pub struct Connect {
 impl Connect {
     /// Connects to the cluster and returns the client.
     pub async fn client(&self) -> Result<Client, Failure> {
+        let client = self.unconnected()?;
+        client.admin().describe_cluster().await?;
+        Ok(client)
+    }
+
+    /// Returns a client that has sent no request yet.
+    pub fn unconnected(&self) -> Result<Client, Failure> {
         let config = ClientConfig { client_id: "ottla-cli".to_owned(), ..ClientConfig::default() };
         let properties = match &self.command_config {
             Some(file) => ClientProperties::read(file)?,
@@ -50,11 +57,7 @@ impl Connect {
         let login = self.login.sasl(&properties, protocol.has_sasl)?;
         let is_encrypted = self.tls || self.ca.is_some() || self.cert.is_some() || protocol.is_encrypted;
         let tls = if is_encrypted { Some(self.encryption(&properties)?) } else { None };
-        Ok(match (login, tls) {
-            (Some(login), tls) => Client::connect_as(bootstrap, config, login, tls).await?,
-            (None, Some(tls)) => Client::connect_tls(bootstrap, config, tls).await?,
-            (None, None) => Client::connect_with(bootstrap, config).await?,
-        })
+        Client::unconnected(bootstrap, config, login, tls).map_err(Failure::usage)
     }
 
     /// Reads the TLS settings of the options and of the file of `--command-config`.

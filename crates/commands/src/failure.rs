@@ -233,6 +233,9 @@ fn of_code(code: ErrorCode) -> (Kind, Option<&'static str>) {
         ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID => {
             (Kind::Failed, Some("another member uses the same --instance-id"))
         }
+        ErrorCode::LEADER_NOT_AVAILABLE | ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_CONTROLLER => {
+            (Kind::Failed, Some("`ottla cluster` shows what is wrong"))
+        }
         ErrorCode::TOPIC_ALREADY_EXISTS => (Kind::Existence, Some("--if-not-exists accepts an existing topic")),
         _ => (Kind::Failed, None),
     }

@@ -6,7 +6,7 @@ mod lag;
 mod plan;
 mod reset;
 
-use client::{Admin, GroupListing};
+use client::{Admin, ErrorCode, GroupDescription, GroupListing, Refusal};
 use serde_json::json;
 
 use crate::confirm::confirm;
@@ -106,8 +106,11 @@ fn listed(group: &GroupListing) -> serde_json::Value {
 async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Failure> {
     let groups = args.groups.join(", ");
     let question = format!("delete {} and all offsets ({groups})?", plural(args.groups.len() as u64, "group"));
-    confirm(args.yes, &question, "nothing was deleted")?;
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
+    if groups.len() > 1 {
+        check_deletable(&groups, admin).await?;
+    }
+    confirm(args.yes, &question, "nothing was deleted")?;
     let mut failed = Vec::new();
     for (group, outcome) in admin.delete_groups(&groups).await {
         if output.json || outcome.is_ok() {
@@ -117,4 +120,14 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
         failed.extend(outcome.err().map(Failure::from));
     }
     Failure::of_all(failed)
+}
+
+/// Fails if one of `groups` is missing or has members. The cluster would refuse that one, and delete the others.
+async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), Failure> {
+    let refusal = |(group, described): (String, Result<GroupDescription, Refusal>)| match described {
+        Ok(described) if described.members.is_empty() => None,
+        Ok(_) => Some(Refusal { subject: format!("group `{group}`"), code: ErrorCode::NON_EMPTY_GROUP, message: None }),
+        Err(refusal) => Some(refusal),
+    };
+    Failure::of_all(admin.describe_groups(groups).await?.into_iter().filter_map(refusal).map(Failure::from))
 }

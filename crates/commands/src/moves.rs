@@ -138,12 +138,23 @@ fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId
     copies
 }
 
-/// Starts to move partitions to other brokers. Returns a failure if the cluster refuses some of the moves; the others go on.
+/// Starts to move partitions to other brokers. If the cluster refuses one of the moves, cancels those that have begun.
 pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -> Result<(), Failure> {
-    let mut refused = Vec::new();
+    let (mut begun, mut refused) = (Vec::new(), Vec::new());
     for targets in targets.chunks(REQUEST_MAX) {
-        let outcomes = admin.reassign(targets).await?;
-        refused.extend(outcomes.into_iter().filter_map(|(_, outcome)| Some(Failure::from(outcome.err()?))));
+        for (partition, outcome) in admin.reassign(targets).await? {
+            match outcome {
+                Ok(()) => begun.push(partition),
+                Err(refusal) => refused.push(Failure::from(refusal)),
+            }
+        }
+        if !refused.is_empty() {
+            // A move that is complete already can't be cancelled, and the refusal is the error to report.
+            for begun in begun.chunks(REQUEST_MAX) {
+                admin.cancel_reassignments(begun).await?;
+            }
+            break;
+        }
     }
     Failure::of_all(refused)
 }

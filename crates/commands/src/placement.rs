@@ -12,29 +12,34 @@ pub const CORDONED: &str = "cordoned.log.dirs";
 pub struct Placement {
     candidates: Vec<(BrokerId, usize)>,
     racks: HashMap<BrokerId, String>,
+    /// The brokers that get no replicas because they are fenced.
+    down: Vec<BrokerId>,
+    /// The brokers that get no replicas because they are drained.
+    cordoned: Vec<BrokerId>,
 }
 
 impl Placement {
     /// Asks the cluster for its brokers and their replicas. Only running brokers that are not drained may get more.
     pub async fn load(admin: &Admin) -> Result<Placement, RequestError> {
-        let mut brokers = admin.list_registered_brokers().await?;
-        for broker in brokers.iter_mut().filter(|registered| !registered.is_fenced) {
-            // Older brokers lack this config.
-            let configs = admin.describe_configs(&ConfigResource::Broker(broker.broker.id)).await.unwrap_or_default();
-            let is_drained = |config: &client::Config| config.key == CORDONED && config.value.as_deref() == Some("*");
-            broker.is_fenced = configs.iter().any(is_drained);
+        let (brokers, mut cordoned) = (admin.list_registered_brokers().await?, Vec::new());
+        for id in brokers.iter().filter(|registered| !registered.is_fenced).map(|registered| registered.broker.id) {
+            if cordoned_dirs(id, admin).await.as_deref() == Some("*") {
+                cordoned.push(id);
+            }
         }
-        Ok(Placement::new(&brokers, &admin.list_topics().await?))
+        Ok(Placement::new(&brokers, cordoned, &admin.list_topics().await?))
     }
 
-    /// Counts the replicas of `topics` on each broker. Fenced brokers get no more.
-    fn new(brokers: &[RegisteredBroker], topics: &[Topic]) -> Placement {
+    /// Counts the replicas of `topics` on each broker. Fenced and `cordoned` brokers get no more.
+    fn new(brokers: &[RegisteredBroker], cordoned: Vec<BrokerId>, topics: &[Topic]) -> Placement {
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         let count = |id: BrokerId| partitions().filter(|partition| partition.replicas.contains(&id)).count();
         let running = brokers.iter().filter(|registered| !registered.is_fenced).map(|registered| registered.broker.id);
         let rack = |registered: &RegisteredBroker| Some((registered.broker.id, registered.broker.rack.clone()?));
         Placement {
-            candidates: running.map(|id| (id, count(id))).collect(),
+            candidates: running.filter(|id| !cordoned.contains(id)).map(|id| (id, count(id))).collect(),
+            down: brokers.iter().filter(|one| one.is_fenced).map(|one| one.broker.id).collect(),
+            cordoned,
             racks: brokers.iter().filter_map(rack).collect(),
         }
     }
@@ -42,6 +47,16 @@ impl Placement {
     /// Returns the number of brokers that may get replicas, not counting `gone`.
     pub fn brokers_without(&self, gone: BrokerId) -> usize {
         self.candidates.iter().filter(|(id, _)| *id != gone).count()
+    }
+
+    /// Returns the advice how the cluster gets another broker for replicas, not counting `gone`.
+    pub fn remedy(&self, gone: BrokerId) -> String {
+        let other = |ids: &[BrokerId]| ids.iter().copied().find(|id| *id != gone);
+        match (other(&self.down), other(&self.cordoned)) {
+            (Some(down), _) => format!("start node {down}, which is down"),
+            (None, Some(id)) => format!("end the cordon of node {id} with `ottla cluster drain {id} --cancel`"),
+            (None, None) => "add a node with `ottla serve --join HOST:PORT`".to_owned(),
+        }
     }
 
     /// Returns brokers for `count` replicas of a partition, the preferred leader first. As many as possible keep theirs: the leader, then
@@ -88,6 +103,12 @@ impl Placement {
     }
 }
 
+/// Returns the value of [`CORDONED`] on a running broker; `None` if the broker is older than the config, or refuses.
+async fn cordoned_dirs(id: BrokerId, admin: &Admin) -> Option<String> {
+    let configs = admin.describe_configs(&ConfigResource::Broker(id)).await.ok()?;
+    configs.into_iter().find(|config| config.key == CORDONED)?.value
+}
+
 #[cfg(test)]
 mod tests {
     use client::{LeaderEpoch, PartitionIndex};
@@ -113,6 +134,8 @@ mod tests {
     fn placement(brokers: &[(usize, &str)]) -> Placement {
         let with_id = || (1..).map(BrokerId).zip(brokers);
         Placement {
+            down: Vec::new(),
+            cordoned: Vec::new(),
             candidates: with_id().map(|(id, (replicas, _))| (id, *replicas)).collect(),
             racks: with_id()
                 .filter(|(_, (_, rack))| !rack.is_empty())

@@ -7,7 +7,7 @@ mod delete_records;
 mod describe;
 mod replicas;
 
-use client::{Admin, ErrorCode, NewTopic, Topic};
+use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
 use serde_json::{Value, json};
 
 use crate::confirm::confirm;
@@ -51,7 +51,7 @@ pub struct Create {
     /// Number of partitions [default: the broker's num.partitions]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Number of replicas of each partition [default: the broker's default.replication.factor]
+    /// Number of replicas of each partition [default: default.replication.factor, or one for each broker, up to three]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Set a config of the topic, by Kafka's key
@@ -110,19 +110,32 @@ async fn create(args: Create, admin: &Admin, output: Output) -> Result<(), Failu
         replication_factor: args.replication_factor,
         configs: args.config,
     };
-    let mut created = true;
-    for (_, outcome) in admin.create_topics(&[topic]).await? {
+    let (name, mut created) = (&args.name, None);
+    for (_, outcome) in admin.create_and_describe_topics(&[topic]).await? {
         match outcome {
-            Err(refusal) if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS && args.if_not_exists => created = false,
-            outcome => outcome?,
+            Err(refusal) if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS && args.if_not_exists => {}
+            outcome => created = Some(outcome?),
         }
     }
-    let text = if created {
-        format!("created topic `{}`", args.name)
-    } else {
-        format!("topic `{}` already exists", args.name)
+    let Some(created) = created else {
+        return Ok(output.line(&format!("topic `{name}` already exists"), &json!({"name": name, "created": false}))?);
     };
-    Ok(output.line(&text, &json!({"name": args.name, "created": created}))?)
+    let result = json!({
+        "name": name,
+        "created": true,
+        "partitions": created.partitions,
+        "replication_factor": created.replication_factor,
+        "min_insync_replicas": created.min_insync_replicas,
+    });
+    Ok(output.line(&format!("created topic `{name}`{}", layout(&created)), &result)?)
+}
+
+/// Returns the words on the partitions and replicas of a new topic; none if the cluster hasn't told them.
+fn layout(created: &CreatedTopic) -> String {
+    let Some((partitions, replicas)) = created.partitions.zip(created.replication_factor) else { return String::new() };
+    let min = created.min_insync_replicas.filter(|_| replicas > 1);
+    let min = min.map(|min| format!(" (min.insync.replicas={min})")).unwrap_or_default();
+    format!(" with {} and {}{min}", plural(partitions.into(), "partition"), plural(replicas.into(), "replica"))
 }
 
 async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
@@ -159,8 +172,13 @@ fn replication_factor(topic: &Topic) -> usize {
 async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Failure> {
     let question =
         format!("delete {} and all records ({})?", plural(args.names.len() as u64, "topic"), args.names.join(", "));
-    confirm(args.yes, &question, "nothing was deleted")?;
     let names: Vec<&str> = args.names.iter().map(String::as_str).collect();
+    // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
+    if names.len() > 1 {
+        let described = admin.describe_topics(&names).await?.into_iter();
+        Failure::of_all(described.filter_map(|(_, topic)| topic.err().map(Failure::from)))?;
+    }
+    confirm(args.yes, &question, "nothing was deleted")?;
     let mut failed = Vec::new();
     for (name, outcome) in admin.delete_topics(&names).await? {
         match outcome {

@@ -1,5 +1,6 @@
 //! `ottla user`: adds, lists and removes the users who log in by SCRAM.
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use client::{Admin, Mechanism, ScramHash, ScramUser};
@@ -107,13 +108,20 @@ fn mechanisms(user: &ScramUser) -> Vec<&'static str> {
 
 async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Failure> {
     let users = admin.list_scram_users().await?;
-    for name in &args.names {
+    let find = |name: &String| {
+        let user = users.iter().find(|user| user.name == *name);
+        user.ok_or_else(|| Failure::of(Kind::Existence, format!("there is no user `{name}`")))
+    };
+    // Either all users are removed or none.
+    let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, Failure>>()?;
+    let mut seen = HashSet::new();
+    named.retain(|user| seen.insert(&user.name));
+    for user in named {
+        let name = &user.name;
         let hash = |mechanism| match mechanism {
             Mechanism::Scram(hash) => Some(hash),
             _ => None,
         };
-        let user = users.iter().find(|user| user.name == *name);
-        let user = user.ok_or_else(|| Failure::of(Kind::Existence, format!("there is no user `{name}`")))?;
         let hashes: Vec<ScramHash> =
             user.credentials.iter().filter_map(|credential| hash(credential.mechanism)).collect();
         admin.remove_scram_credentials(name, &hashes).await?;

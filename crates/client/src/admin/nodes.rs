@@ -30,20 +30,7 @@ impl Admin {
         let frame = self.client.call_any(&request).await?;
         let response = frame.read::<DescribeClusterResponse<'_>>()?;
         Refusal::check_with(response.error_code, response.error_message, || "the cluster".to_owned())?;
-        let mut brokers: Vec<RegisteredBroker> = response
-            .brokers
-            .iter()
-            .map(|broker| RegisteredBroker {
-                broker: Broker {
-                    id: BrokerId(broker.broker_id),
-                    address: Address { host: broker.host.to_owned(), port: u16::try_from(broker.port).unwrap_or(0) },
-                    rack: broker.rack.map(str::to_owned),
-                },
-                is_fenced: broker.is_fenced,
-            })
-            .collect();
-        brokers.sort_by_key(|registered| registered.broker.id);
-        Ok(brokers)
+        Ok(registered(&response))
     }
 
     /// Removes a stopped broker from the cluster (KIP-746).
@@ -70,4 +57,22 @@ impl Admin {
         }
         Ok(Refusal::check_with(response.error_code, response.error_message, || format!("the vote of node {id}"))?)
     }
+}
+
+/// Returns the brokers in a response, sorted by id.
+pub(super) fn registered(response: &DescribeClusterResponse<'_>) -> Vec<RegisteredBroker> {
+    let mut brokers: Vec<RegisteredBroker> = response
+        .brokers
+        .iter()
+        .map(|broker| RegisteredBroker {
+            broker: Broker {
+                id: BrokerId(broker.broker_id),
+                address: Address { host: broker.host.to_owned(), port: u16::try_from(broker.port).unwrap_or(0) },
+                rack: broker.rack.map(str::to_owned),
+            },
+            is_fenced: broker.is_fenced,
+        })
+        .collect();
+    brokers.sort_by_key(|registered| registered.broker.id);
+    brokers
 }

@@ -176,6 +176,27 @@ impl Admin {
         resource: &ConfigResource,
         changes: &[(String, Option<String>)],
     ) -> Result<(), RequestError> {
+        self.send_changes(resource, changes, false).await
+    }
+
+    /// Checks whether [`Admin::alter_configs`] would accept `changes`, and changes nothing.
+    ///
+    /// # Errors
+    /// The broker would refuse, or did not respond.
+    pub async fn validate_configs(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+    ) -> Result<(), RequestError> {
+        self.send_changes(resource, changes, true).await
+    }
+
+    async fn send_changes(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+        validate_only: bool,
+    ) -> Result<(), RequestError> {
         let configs = changes.iter().map(|(name, value)| AlterableConfig {
             name,
             config_operation: if value.is_some() { SET } else { DELETE },
@@ -184,7 +205,7 @@ impl Admin {
         let name = resource.name();
         let altered =
             AlterConfigsResource { resource_type: resource.code(), resource_name: &name, configs: configs.collect() };
-        let request = IncrementalAlterConfigsRequest { resources: vec![altered].into(), validate_only: false };
+        let request = IncrementalAlterConfigsRequest { resources: vec![altered].into(), validate_only };
         let frame = self.connection_for(resource).await?.call(&request).await?;
         let response = frame.read::<IncrementalAlterConfigsResponse<'_>>()?;
         for result in response.responses.iter() {

@@ -7,12 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
-use wire::ErrorCode;
 
 use super::partition_reader::PartitionReader;
 use super::task_result::TaskResult;
 use super::{Consumer, PollError};
-use crate::{Client, Refusal, RequestError, Topic};
+use crate::{Client, RequestError, Topic};
 
 /// The longest wait for the result of a background task before the consumer checks again which requests to send. Retries may be
 /// due earlier.
@@ -90,10 +89,9 @@ impl Consumer {
         let has_leader = |reader: &PartitionReader| found.as_ref().is_ok_and(|topic| reader.led_in(topic).is_some());
         let failed: Vec<&PartitionReader> = of_topic.filter(|reader| !has_leader(reader)).collect();
         let Some(first) = failed.first() else { return Ok(()) };
-        let subject = first.topic_partition().to_string();
+        let index = first.topic_partition().partition;
         let tokens: Vec<u64> = failed.iter().map(|reader| reader.token).collect();
-        let no_leader = || Refusal { subject, code: ErrorCode::LEADER_NOT_AVAILABLE, message: None }.into();
-        self.retry_later(&tokens, found.err().unwrap_or_else(no_leader))
+        self.retry_later(&tokens, found.map_or_else(|error| error, |topic| topic.no_leader(index).into()))
     }
 
     /// Delays the next request for the partition readers with these tokens. Returns the error if it is permanent, or if one of

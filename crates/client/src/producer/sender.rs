@@ -7,9 +7,9 @@ use std::sync::{Arc, MutexGuard};
 use net::outgoing::{Connection, PendingResponse};
 use record::{BrokerId, PartitionIndex, ProducerEpoch, ProducerId, TopicId};
 use tokio::time::{Instant, sleep_until, timeout_at};
+use wire::Api;
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::produce::ProduceRequest;
-use wire::{Api, ErrorCode};
 
 use super::batch::{Batch, ProducerIdentity, ReadyBatch};
 use super::partition_queue::expired;
@@ -137,11 +137,6 @@ fn dispatch(shared: &Arc<Shared>, request_order: &mut RequestOrder, ready: Vec<R
 /// If there still is no leader, the attempt to send the batches counts as failed.
 async fn find(shared: Arc<Shared>, topic: Arc<str>, partitions: Vec<PartitionIndex>) {
     let asked = shared.client.refresh_topic(&topic, false).await;
-    let no_leader = |partition: PartitionIndex| Refusal {
-        subject: format!("partition {partition} of topic `{topic}`"),
-        code: ErrorCode::LEADER_NOT_AVAILABLE,
-        message: None,
-    };
     if let Ok(found) = &asked {
         shared.queues().update_topic(found);
     }
@@ -154,7 +149,7 @@ async fn find(shared: Arc<Shared>, topic: Arc<str>, partitions: Vec<PartitionInd
                     // A closed producer has completed the batch with an error.
                     Some(_) if ready.batch.is_pending() => shared.queues().retry(ready, Instant::now()),
                     _ => {
-                        let failure = BatchFailure::not_sent(no_leader(ready.partition).into());
+                        let failure = BatchFailure::not_sent(found.no_leader(ready.partition).into());
                         settle(&shared, ready, Err(failure));
                     }
                 }

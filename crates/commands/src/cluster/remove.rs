@@ -3,6 +3,7 @@
 use client::{Admin, BrokerId};
 use serde_json::json;
 
+use super::answers::Answers;
 use crate::failure::{Failure, Kind};
 use crate::output::Output;
 use crate::text::plural;
@@ -16,14 +17,18 @@ pub struct Args {
 }
 
 /// Takes the node out of the metadata quorum and out of the list of brokers. Refuses a node that runs or has partitions.
-pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &Args, admin: &Admin, answers: &Answers, output: Output) -> Result<(), Failure> {
     let id = BrokerId(args.node);
+    let running = || {
+        Failure::failed(format!("node {id} is running: stop it first, and wait until `ottla cluster` shows it as down"))
+    };
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
     let quorum = admin.describe_quorum().await?;
     let voter = quorum.voters.iter().find(|voter| voter.id == id);
     let node = match (known, voter) {
         (Some(node), _) => node,
         // The node is only a controller.
+        (None, Some(_)) if !answers.is_silent(id) => return Err(running()),
         (None, Some(voter)) => {
             admin.remove_voter(id, voter.directory).await?;
             return removed(id, output);
@@ -38,10 +43,8 @@ pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failu
         let hint = Some("`ottla cluster drain NODE` moves them to other nodes");
         return Err(Failure::failed(format!("node {id} has {held}, whose records would be lost")).with_hint(hint));
     }
-    if !node.is_fenced {
-        return Err(Failure::failed(format!(
-            "node {id} is running: stop it first, and wait until `ottla cluster` shows it as down"
-        )));
+    if !node.is_fenced || !answers.is_silent(id) {
+        return Err(running());
     }
     if let Some(voter) = voter {
         admin.remove_voter(id, voter.directory).await?;

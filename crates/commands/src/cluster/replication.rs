@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{Admin, BrokerId, Cluster, Partition, Topic};
+use client::{Admin, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -31,18 +31,20 @@ pub struct Replication {
 }
 
 impl Replication {
-    /// Asks the brokers of `cluster` for the state of the replicas of `topics`.
-    pub async fn load(cluster: &Cluster, topics: &[Topic], admin: &Admin) -> Result<Replication, Failure> {
+    /// Returns what the metadata of `topics` alone tells.
+    pub fn of_metadata(topics: &[Topic]) -> Replication {
         let is_single =
             |topic: &&Topic| !topic.is_internal && topic.partitions.iter().all(|one| one.replicas.len() == 1);
-        let mut replication = Replication {
-            single: topics.iter().filter(is_single).map(|topic| topic.name.clone()).collect(),
-            too_few_in_sync: too_few_in_sync(topics, admin).await?,
-            ..Replication::default()
-        };
+        let single = topics.iter().filter(is_single).map(|topic| topic.name.clone()).collect();
+        Replication { single, ..Replication::default() }
+    }
+
+    /// Asks `brokers` for the state of the replicas of `topics`.
+    pub async fn load(brokers: &[BrokerId], topics: &[Topic], admin: &Admin) -> Result<Replication, Failure> {
+        let too_few_in_sync = too_few_in_sync(topics, admin).await?;
+        let mut replication = Replication { too_few_in_sync, ..Replication::of_metadata(topics) };
         if topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.replicas.len() > 1) {
-            let brokers: Vec<BrokerId> = cluster.brokers.iter().map(|broker| broker.id).collect();
-            let replicas = timeout(REPORTS_WITHIN, admin.describe_replicas(&brokers, None)).await.unwrap_or_default();
+            let replicas = timeout(REPORTS_WITHIN, admin.describe_replicas(brokers, None)).await.unwrap_or_default();
             for follower in replicas.values().flat_map(|replica| &replica.followers) {
                 if let Some(behind) = Behind::of(follower) {
                     let sum = replication.behind.entry(follower.broker).or_default();
@@ -55,8 +57,9 @@ impl Replication {
         Ok(replication)
     }
 
-    /// Returns advice for topics that have a single replica in a cluster of several `brokers`; `None` if there is nothing to say.
-    pub fn advice(&self, brokers: usize) -> Option<String> {
+    /// Returns advice for topics that have a single replica in a cluster of several `brokers`, of which
+    /// `running` are not down; `None` if there is nothing to say.
+    pub fn advice(&self, brokers: usize, running: usize) -> Option<String> {
         if self.single.is_empty() || brokers < 2 {
             return None;
         }
@@ -65,8 +68,9 @@ impl Replication {
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let (topics, replicas) = (plural(self.single.len() as u64, "topic"), brokers.min(3));
         let verb = if self.single.len() == 1 { "has" } else { "have" };
+        let when = if running < replicas { " when the nodes run again" } else { "" };
         Some(format!(
-            "{topics} {verb} one replica, which is lost with its node: {}{more}. `ottla topic replicas {replicas} --all` adds more",
+            "{topics} {verb} one replica, which is lost with its node: {}{more}. `ottla topic replicas {replicas} --all` adds more{when}",
             named.join(", ")
         ))
     }
@@ -104,11 +108,12 @@ mod tests {
     #[test]
     fn topics_with_one_replica_are_named_where_more_are_possible() {
         let mut replication = Replication { single: vec!["orders".to_owned()], ..Replication::default() };
-        assert_eq!(replication.advice(1), None);
-        let advice = replication.advice(5).unwrap();
+        assert_eq!(replication.advice(1, 1), None);
+        let advice = replication.advice(5, 5).unwrap();
         assert!(advice.starts_with("1 topic has one replica") && advice.contains(": orders. "), "{advice}");
         assert!(advice.contains("`ottla topic replicas 3 --all`"), "{advice}");
+        assert!(replication.advice(3, 2).unwrap().ends_with("3 --all` adds more when the nodes run again"));
         replication.single = (0..12).map(|n| format!("t{n}")).collect();
-        assert!(replication.advice(2).unwrap().contains("t8, t9 and 2 more. `ottla topic replicas 2 --all`"));
+        assert!(replication.advice(2, 2).unwrap().contains("t8, t9 and 2 more. `ottla topic replicas 2 --all`"));
     }
 }

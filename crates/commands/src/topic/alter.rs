@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::output::Output;
 use crate::text::key_value;
 
-/// Add partitions to a topic, or change its configs at once; if one config is refused, none is changed
+/// Add partitions to a topic, or change its configs at once; if one change is refused, none is made
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -33,8 +33,13 @@ pub struct Alter {
 pub async fn run(args: Alter, admin: &Admin, output: Output) -> Result<(), Failure> {
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.iter().map(|key| (key.clone(), None))).collect();
-    check_unset(&ConfigResource::Topic(args.name.clone()), &args.unset, admin).await?;
+    let resource = ConfigResource::Topic(args.name.clone());
+    check_unset(&resource, &args.unset, admin).await?;
     if let Some(partitions) = args.partitions {
+        // Partitions can't be taken back if the configs are refused.
+        if !changes.is_empty() {
+            admin.validate_configs(&resource, &changes).await?;
+        }
         admin.create_partitions(&args.name, partitions).await?;
     }
     if !changes.is_empty() {

@@ -43,8 +43,10 @@ pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), F
         for partition in topic.partitions.iter().filter(|partition| is_changed(partition.replicas.len(), args)) {
             let Some(replicas) = placement.resized(partition, count) else {
                 let brokers = plural(placement.brokers_without(BrokerId::NONE) as u64, "broker");
-                let text = format!("{count} replicas need as many brokers, but only {brokers} can take replicas");
-                return Err(Failure::failed(text).with_hint(Some("`ottla serve --join HOST:PORT` adds a node")));
+                let remedy = placement.remedy(BrokerId::NONE);
+                let text =
+                    format!("{count} replicas need as many brokers, but only {brokers} can take replicas: {remedy}");
+                return Err(Failure::failed(text));
             };
             targets.push((TopicPartition { topic: topic.name.clone(), partition: partition.index }, replicas));
         }

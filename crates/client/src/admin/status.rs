@@ -1,0 +1,118 @@
+//! The cluster as a single node knows it, with the status of that node. No other node is needed for the response.
+
+use std::time::Duration;
+
+use record::BrokerId;
+use wire::messages::describe_cluster::{self, DescribeClusterRequest, DescribeClusterResponse};
+
+use super::Admin;
+use super::nodes::{RegisteredBroker, registered};
+use crate::{Address, CallError, Refusal, RequestError};
+
+/// The cluster as one node knows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeDescription {
+    /// The id of the node's cluster.
+    pub cluster_id: String,
+    /// The brokers of the cluster, sorted by id.
+    pub brokers: Vec<RegisteredBroker>,
+    /// The status of the node. Only Ottla's nodes tell it, and only to clients that may describe the cluster.
+    pub status: Option<NodeStatus>,
+}
+
+/// The status of a node, as the node itself knows it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeStatus {
+    /// The id of the node.
+    pub node: BrokerId,
+    /// `true` until the node has opened its logs. Its other responses wait for that, and it knows no brokers yet.
+    pub is_starting: bool,
+    /// The node with the active controller; `None` unless the responding node is in contact with one.
+    pub active_controller: Option<BrokerId>,
+    /// The time since the node was in contact with an active controller, or since its start if it never was.
+    pub metadata_age: Duration,
+    /// The voters of the metadata quorum, each with the address at which other nodes reach it. Empty if the
+    /// controllers are those of Apache Kafka.
+    pub voters: Vec<(BrokerId, Address)>,
+    /// The voters that don't answer the active controller; empty unless the responding node has that controller.
+    pub silent_voters: Vec<BrokerId>,
+    /// The brokers that get no new partitions.
+    pub cordoned: Vec<BrokerId>,
+    /// The number of replicas on the node whose logs could not be opened.
+    pub offline_replicas: usize,
+    /// The settings of the node's start that are not in force; empty if the client may not describe configs.
+    pub overridden: Vec<OverriddenSetting>,
+}
+
+/// A setting of a node's start for which the cluster has stored another value.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct OverriddenSetting {
+    /// The key, as the operator wrote it.
+    pub key: String,
+    /// The value that the node was started with.
+    pub value: String,
+    /// The stored config that applies instead, as `KEY=VALUE`.
+    pub in_force: String,
+    /// The command of `ottla` that puts `value` in force.
+    pub command: String,
+}
+
+impl Admin {
+    /// Returns a client that sends to the broker at `address` all requests that any broker could take.
+    pub fn at(&self, address: &Address) -> Admin {
+        Admin::new(self.client.pinned(address))
+    }
+
+    /// Returns the cluster as one node knows it. [`Admin::at`] chooses the node.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn describe_node(&self) -> Result<NodeDescription, RequestError> {
+        let request =
+            DescribeClusterRequest { include_fenced_brokers: true, include_status: true, ..Default::default() };
+        let frame = match self.client.call_any(&request).await {
+            Ok(frame) => frame,
+            Err(error @ (CallError::Connect(_) | CallError::TimedOut { .. })) => return Err(error.into()),
+            // Brokers older than KIP-1073 lack the request, or its field for fenced brokers.
+            Err(_) => return self.describe_older_node().await,
+        };
+        let response = frame.read::<DescribeClusterResponse<'_>>()?;
+        Refusal::check_with(response.error_code, response.error_message, || "the cluster".to_owned())?;
+        let status = (response.status.node_id >= 0).then(|| NodeStatus::from_wire(&response.status));
+        Ok(NodeDescription { cluster_id: response.cluster_id.to_owned(), brokers: registered(&response), status })
+    }
+
+    async fn describe_older_node(&self) -> Result<NodeDescription, RequestError> {
+        let mut cluster = self.describe_cluster().await?;
+        cluster.brokers.sort_by_key(|broker| broker.id);
+        let brokers = cluster.brokers.into_iter().map(|broker| RegisteredBroker { broker, is_fenced: false });
+        Ok(NodeDescription { cluster_id: cluster.id, brokers: brokers.collect(), status: None })
+    }
+}
+
+impl NodeStatus {
+    fn from_wire(status: &describe_cluster::NodeStatus<'_>) -> NodeStatus {
+        let voter = |voter: describe_cluster::StatusVoter<'_>| {
+            (BrokerId(voter.node_id), Address { host: voter.host.to_owned(), port: voter.port })
+        };
+        let setting = |setting: describe_cluster::OverriddenSetting<'_>| OverriddenSetting {
+            key: setting.key.to_owned(),
+            value: setting.value.to_owned(),
+            in_force: setting.in_force.to_owned(),
+            command: setting.command.to_owned(),
+        };
+        let silent = status.voters.iter().filter(|voter| voter.is_silent);
+        NodeStatus {
+            node: BrokerId(status.node_id),
+            is_starting: status.is_starting,
+            active_controller: (status.active_controller_id >= 0).then_some(BrokerId(status.active_controller_id)),
+            metadata_age: Duration::from_millis(u64::try_from(status.metadata_age_ms).unwrap_or(0)),
+            voters: status.voters.iter().map(voter).collect(),
+            silent_voters: silent.map(|voter| BrokerId(voter.node_id)).collect(),
+            cordoned: status.cordoned_brokers.iter().map(BrokerId).collect(),
+            offline_replicas: usize::try_from(status.offline_replicas).unwrap_or(0),
+            overridden: status.overridden_settings.iter().map(setting).collect(),
+        }
+    }
+}

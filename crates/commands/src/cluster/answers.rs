@@ -1,0 +1,194 @@
+//! The answers of the nodes to the question for their status, and the decision what they say about the quorum.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use client::{Address, BrokerId, NodeDescription, NodeStatus};
+
+/// The time after which the remaining nodes have noticed that others failed just before the command began. They need
+/// 2 s for that.
+const NOTICED_AFTER: Duration = Duration::from_millis(2400);
+/// The time for which the command waits for a node while the quorum works.
+const SILENT_AFTER: Duration = Duration::from_secs(3);
+/// The time for which the command waits for a node that is fenced, and so most likely down.
+const FENCED_SILENT_AFTER: Duration = Duration::from_millis(500);
+/// The age of the metadata up to which a majority of running voters is taken to be in an election.
+const ELECTION_MAX: Duration = Duration::from_secs(6);
+
+/// The latest result of asking one node for its status.
+#[derive(Debug, Clone)]
+pub enum Answer {
+    /// The node has neither answered nor refused the connection yet.
+    Pending,
+    /// Nobody answers at the node's address, or a node of another cluster does.
+    Silent,
+    /// The node runs but tells nothing, for example at a listener that only controllers use.
+    Running,
+    /// The node has described its cluster.
+    Described(Box<NodeDescription>),
+}
+
+/// A node that the command asks.
+#[derive(Debug, Clone)]
+pub struct Asked {
+    /// The address at which the node is asked.
+    pub address: Address,
+    /// `false` for a fenced broker, for whose answer the command waits only briefly.
+    pub is_expected: bool,
+    /// The latest answer of the node.
+    pub answer: Answer,
+}
+
+/// The answers of all nodes, by node id.
+#[derive(Debug, Default)]
+pub struct Answers(pub BTreeMap<BrokerId, Asked>);
+
+/// The state of the quorum, as far as the answers of the nodes tell it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// More answers are needed, or newer ones.
+    Open,
+    /// This node is in contact with an active controller, or may be and doesn't tell.
+    AskNode(BrokerId),
+    /// No node is in contact with an active controller.
+    NoQuorum,
+}
+
+impl Asked {
+    /// Returns the node's description of its cluster; `None` if it has given none.
+    pub fn description(&self) -> Option<&NodeDescription> {
+        match &self.answer {
+            Answer::Described(description) => Some(description),
+            Answer::Pending | Answer::Silent | Answer::Running => None,
+        }
+    }
+
+    /// Returns the status of the node; `None` if it has told none.
+    pub fn status(&self) -> Option<&NodeStatus> {
+        self.description()?.status.as_ref()
+    }
+}
+
+impl Answers {
+    /// Returns the status of one node; `None` if it has told none.
+    pub fn status(&self, id: BrokerId) -> Option<&NodeStatus> {
+        self.0.get(&id)?.status()
+    }
+
+    /// Returns the statuses that nodes have told, in the order of their ids.
+    pub fn statuses(&self) -> impl Iterator<Item = &NodeStatus> {
+        self.0.values().filter_map(Asked::status)
+    }
+
+    /// Returns the status of the node with the newest metadata. A node that is starting comes last.
+    pub fn newest(&self) -> Option<&NodeStatus> {
+        self.statuses().min_by_key(|status| (status.is_starting, status.metadata_age))
+    }
+
+    /// Returns whether the node was asked and has not answered.
+    pub fn is_silent(&self, id: BrokerId) -> bool {
+        self.0.get(&id).is_some_and(|asked| matches!(asked.answer, Answer::Pending | Answer::Silent))
+    }
+
+    /// Returns the voters of the quorum with their addresses; none if no node tells them.
+    pub fn voters(&self) -> &[(BrokerId, Address)] {
+        self.newest().map_or(&[], |status| &status.voters)
+    }
+
+    /// Returns whether so many voters are silent that the others are no majority.
+    pub fn lack_majority(&self) -> bool {
+        let voters = self.voters();
+        !voters.is_empty() && voters.iter().filter(|(id, _)| self.is_silent(*id)).count() * 2 >= voters.len()
+    }
+
+    /// Decides on the state of the quorum, `elapsed` after the command began to ask.
+    pub fn verdict(&self, elapsed: Duration) -> Verdict {
+        let is_awaited = |asked: &&Asked| asked.is_expected || elapsed < FENCED_SILENT_AFTER;
+        let is_complete = self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, Answer::Pending));
+        let (lack_majority, has_noticed) = (self.lack_majority(), elapsed >= NOTICED_AFTER);
+        let untold = self.0.iter().find(|(_, asked)| asked.description().is_some_and(|told| told.status.is_none()));
+        let source = self.in_contact().or(untold.map(|(id, _)| *id).filter(|_| !lack_majority));
+        match source {
+            // The silent voters may have failed a moment ago. Or only this command can't reach them.
+            Some(_) if lack_majority && !has_noticed => Verdict::Open,
+            Some(id) if is_complete || elapsed >= SILENT_AFTER => Verdict::AskNode(id),
+            Some(_) => Verdict::Open,
+            None if lack_majority && is_complete => Verdict::NoQuorum,
+            None if !has_noticed || (!lack_majority && self.may_be_electing()) => Verdict::Open,
+            None => Verdict::NoQuorum,
+        }
+    }
+
+    /// Returns a node that is in contact with an active controller, if possible the one that has it. A controller knows
+    /// before its followers that it has lost its majority.
+    fn in_contact(&self) -> Option<BrokerId> {
+        let is_confirmed = |active| self.status(active).is_none_or(|own| own.active_controller == Some(active));
+        let in_contact = self.statuses().filter(|status| status.active_controller.is_some_and(is_confirmed));
+        let best = in_contact.min_by_key(|status| (status.is_starting, status.active_controller != Some(status.node)));
+        best.map(|status| status.node)
+    }
+
+    fn may_be_electing(&self) -> bool {
+        let is_recent = |status: &NodeStatus| status.metadata_age < ELECTION_MAX;
+        !self.voters().is_empty() && self.statuses().any(is_recent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the verdict after `millis` in a cluster of three voters. Each node is `pending`, `silent`, `old` (it
+    /// tells no status), or its active controller and the age of its metadata in seconds, such as `1/0` and `-/9`.
+    fn verdict(nodes: [&str; 3], millis: u64) -> Verdict {
+        let address: Address = "host:9092".parse().unwrap();
+        let described = |status| {
+            Answer::Described(Box::new(NodeDescription { cluster_id: String::new(), brokers: Vec::new(), status }))
+        };
+        let answer = |id, text: &str| match text.split_once('/') {
+            None if text == "pending" => Answer::Pending,
+            None if text == "silent" => Answer::Silent,
+            None => described(None),
+            Some((active, age)) => {
+                let mut status = NodeStatus::default();
+                (status.node, status.active_controller) = (id, active.parse().ok().map(BrokerId));
+                status.metadata_age = Duration::from_secs(age.parse().unwrap());
+                status.voters = (1..=3).map(|id| (BrokerId(id), address.clone())).collect();
+                described(Some(status))
+            }
+        };
+        let asked = |(id, text)| (id, Asked { address: address.clone(), is_expected: true, answer: answer(id, text) });
+        Answers((1..).map(BrokerId).zip(nodes).map(asked).collect()).verdict(Duration::from_millis(millis))
+    }
+
+    #[test]
+    fn a_lost_quorum_is_known_within_three_seconds_and_a_working_one_is_never_denied() {
+        use Verdict::{NoQuorum, Open};
+        let ask = |id| Verdict::AskNode(BrokerId(id));
+        for (nodes, millis, expected) in [
+            (["2/0", "2/0", "2/0"], 0, ask(2)),
+            (["2/0", "2/0", "silent"], 0, ask(2)),
+            // A node is frozen or slow.
+            (["2/0", "2/0", "pending"], 2900, Open),
+            (["2/0", "2/0", "pending"], 3000, ask(2)),
+            // The node that the command has reached first is cut off from the others.
+            (["-/60", "3/0", "3/0"], 0, ask(3)),
+            // Two nodes are dead, or frozen.
+            (["-/60", "silent", "silent"], 0, NoQuorum),
+            (["-/60", "pending", "pending"], 0, Open),
+            (["-/2", "pending", "pending"], 2400, NoQuorum),
+            // They have died a moment ago, or only the command can't reach them.
+            (["1/1", "silent", "silent"], 1000, Open),
+            (["1/0", "silent", "silent"], 2400, ask(1)),
+            // The controller has noticed the loss of its majority before its follower.
+            (["-/7", "1/7", "silent"], 2400, NoQuorum),
+            // An election is under way, or all nodes run but can't reach each other.
+            (["silent", "-/3", "-/3"], 3000, Open),
+            (["-/6", "-/6", "-/6"], 2400, NoQuorum),
+            (["old", "old", "silent"], 0, ask(1)),
+            (["-/60", "old", "old"], 0, ask(2)),
+        ] {
+            assert_eq!(verdict(nodes, millis), expected, "{nodes:?} after {millis} ms");
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Tests of what `ottla cluster`, the metrics and `/ready` say about a cluster that is not well.
+
+use std::time::Instant;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+
+use super::{cluster_of, shown, until};
+use crate::cli::{json_lines, ottla};
+use crate::harness::{Broker, OTTLA, PATIENCE, serve};
+use crate::operators::http::{address_in, get, scrape};
+use crate::replicas::Nodes;
+use crate::tools::{output_of, run};
+
+const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
+
+/// Returns the exit code of `ottla` with `args`, and everything that it has printed.
+fn ended(node: &Broker, args: &[&str]) -> (Option<i32>, String) {
+    let ended = run(&mut ottla(node, args), b"");
+    (ended.status.code(), String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap())
+}
+
+/// Waits until `ottla cluster` fails, and returns the overview that it has printed with its error message.
+fn until_failure(node: &Broker) -> (Value, String) {
+    let begun = Instant::now();
+    loop {
+        let ended = run(&mut ottla(node, &["cluster", "--json"]), b"");
+        let said = String::from_utf8(ended.stderr).unwrap();
+        if ended.status.code() == Some(1) {
+            return (json_lines(&ended.stdout).remove(0), said);
+        }
+        assert!(begun.elapsed() < PATIENCE, "`ottla cluster` ends with {}: {said}", ended.status);
+    }
+}
+
+/// Returns the address of the HTTP endpoint of the node's latest process.
+fn http(node: &Broker) -> String {
+    node.stderr().lines().rev().find_map(address_in).expect("the node logs the address of its metrics")
+}
+
+fn until_metric(node: &Broker, name: &str, is_reached: impl Fn(f64) -> bool) {
+    let begun = Instant::now();
+    while !scrape(&http(node)).value(name, &[]).is_some_and(&is_reached) {
+        assert!(begun.elapsed() < PATIENCE, "{name} is {:?}", scrape(&http(node)).value(name, &[]));
+    }
+}
+
+fn until_check_passes(node: &Broker) {
+    until(node, &["cluster"], |_| ended(node, &["cluster", "--check"]).0 == Some(0));
+}
+
+/// One node is killed and one is frozen. Node 4 has no vote, so Raft never tells it that its leader is gone.
+#[test]
+fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata() {
+    let Some(mut nodes) = Nodes::start_with(4, &METRICS) else { return };
+    nodes.create("watched", &["--partitions", "4"]);
+    until_check_passes(nodes.node(1));
+    until_metric(nodes.node(4), "ottla_quorum_has_leader", |value| value == 1.0);
+    nodes.node_mut(1).kill();
+    let frozen = Pid::from_raw(nodes.node(2).pid() as i32).unwrap();
+    kill_process(frozen, Signal::STOP).unwrap();
+    let (cluster, said) = until_failure(nodes.node(3));
+    let silent =
+        format!("No answer from node 1 at {}, node 2 at {}.", nodes.node(1).bootstrap(), nodes.node(2).bootstrap());
+    assert!(said.contains("no quorum") && said.contains(&silent) && said.contains(" s old"), "{said}");
+    assert_eq!((&cluster["has_quorum"], &cluster["partitions_under_replicated"]), (&json!(false), &Value::Null));
+    for args in [&["cluster", "quorum"][..], &["cluster", "drain", "1"]] {
+        let (code, said) = ended(nodes.node(4), args);
+        assert!(code == Some(1) && said.contains("no quorum"), "{args:?}: {said}");
+    }
+    for id in [3, 4] {
+        until_metric(nodes.node(id), "ottla_metadata_age_seconds", |age| age >= 2.0);
+        until_metric(nodes.node(id), "ottla_quorum_has_leader", |value| value == 0.0);
+    }
+
+    // With a quorum, only `--check` fails.
+    kill_process(frozen, Signal::CONT).unwrap();
+    until(nodes.node(3), &["cluster"], |cluster| cluster["down"][0]["id"] == 1);
+    let (code, said) = ended(nodes.node(3), &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("node 1 is down") && said.contains("out of sync in"), "{said}");
+    until_metric(nodes.node(4), "ottla_metadata_age_seconds", |age| age < 2.0);
+    nodes.node_mut(1).start_again_there();
+    until_check_passes(nodes.node(1));
+}
+
+/// The node serves no other request before it has found a controller.
+#[test]
+fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {
+    let Some(mut nodes) = Nodes::start(3) else { return };
+    (1..=3).for_each(|id| nodes.node_mut(id).kill());
+    let mut waiting = serve(&nodes.node(1).data_dir(), &["--listen", nodes.node(1).bootstrap()]);
+    let mut waiting = waiting.stderr(std::process::Stdio::null()).spawn().unwrap();
+    let found = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| until_failure(nodes.node(1))));
+    waiting.kill().unwrap();
+    waiting.wait().unwrap();
+    let (_, said) = found.unwrap();
+    assert!(said.contains("No answer from node 2") && said.contains("Node 1 has waited for a controller"), "{said}");
+}
+
+#[test]
+fn a_refused_drain_changes_nothing_and_a_cordoned_node_gets_its_replicas_back_on_a_new_disk() {
+    let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
+    let topic = nodes.create("kept", &["--partitions", "2"]);
+    nodes.ottla(&["produce", &topic], "a\nb\n");
+    assert_eq!(ended(nodes.node(1), &["cluster", "drain", "3"]).0, Some(1));
+    assert_eq!(shown(nodes.node(3), &["config", "describe", "--broker", "3", "cordoned.log.dirs"])["from"], "default");
+
+    nodes.ottla(&["config", "alter", "--broker", "3", "--set", "cordoned.log.dirs=*"], "");
+    let cluster = until(nodes.node(1), &["cluster"], |cluster| cluster["brokers"][2]["cordoned"] == true);
+    assert!(cluster["problems"].to_string().contains("`ottla cluster drain 3 --cancel`"), "{cluster}");
+    until_metric(nodes.node(2), "ottla_cordoned_brokers", |count| count == 1.0);
+
+    assert!(nodes.node_mut(3).stop().success());
+    std::fs::remove_dir_all(nodes.node(3).data_dir()).unwrap();
+    let options = nodes.node_mut(3).set_options(Vec::new());
+    nodes.node_mut(3).set_options([options, vec!["--set".to_owned(), "node.id=3".to_owned()]].concat());
+    nodes.node_mut(3).start_again_there();
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
+    nodes.ottla(&["cluster", "drain", "3", "--cancel"], "");
+    until_check_passes(nodes.node(1));
+}
+
+#[test]
+fn a_node_whose_replicas_are_all_offline_is_not_ready() {
+    let Some(mut nodes) = Nodes::start_with(2, &METRICS) else { return };
+    let topic = nodes.create("blocked", &["--replication-factor", "2"]);
+    assert!(nodes.node_mut(2).stop().success());
+    let segment = nodes.node(2).partition_dir(&topic, 0).join("00000000000000000000.log");
+    std::fs::remove_file(&segment).unwrap();
+    std::fs::create_dir(&segment).unwrap();
+    nodes.node_mut(2).start_again_there();
+    let (status, text) = get(&http(nodes.node(2)), "/ready");
+    assert!(status == 503 && text.contains("all replicas of this node are offline"), "{status}: {text}");
+    let cluster = until(nodes.node(1), &["cluster"], |cluster| cluster["brokers"][1]["offline_replicas"] == 1);
+    assert!(cluster["problems"].to_string().contains("node 2 can't open the logs of 1 replica"), "{cluster}");
+}
+
+#[test]
+fn a_value_that_is_not_in_force_is_reported_with_the_command_that_changes_it() {
+    let Some(mut nodes) = cluster_of(2) else { return };
+    assert!(nodes[1].stop().success());
+    nodes[1].set_options(vec!["--set".to_owned(), "min.insync.replicas=2".to_owned()]);
+    nodes[1].start_again_there();
+    let doctor = || {
+        let mut doctor = std::process::Command::new(OTTLA);
+        doctor.args(["doctor", "--set", "min.insync.replicas=2", "--data"]).arg(nodes[1].data_dir());
+        String::from_utf8(run(&mut doctor, b"").stdout).unwrap()
+    };
+    let command = "ottla config alter --broker-defaults --set min.insync.replicas=2";
+    let cluster = until(&nodes[0], &["cluster"], |cluster| cluster["settings_not_in_force"][0]["nodes"] == json!([2]));
+    for said in [nodes[1].stderr(), doctor(), cluster["problems"].to_string()] {
+        assert!(said.contains("is not in force") && said.contains(&format!("`{command}`")), "{said}");
+    }
+    output_of(&mut ottla(&nodes[0], &command.split(' ').skip(1).collect::<Vec<_>>()), b"");
+    until_check_passes(&nodes[0]);
+    assert!(!doctor().contains("is not in force"));
+}
+
+#[test]
+fn hints_fit_a_cluster_with_a_node_that_is_down() {
+    let Some(mut nodes) = Nodes::start(3) else { return };
+    let topic = nodes.create("single", &["--partitions", "3", "--replication-factor", "1"]);
+    let lost = nodes.partitions(&topic).iter().find(|partition| partition.leader == 3).unwrap().index.to_string();
+    assert!(nodes.node_mut(3).stop().success());
+    until(nodes.node(1), &["cluster"], |cluster| cluster["down"][0]["id"] == 3);
+    let (_, said) = ended(nodes.node(1), &["cluster"]);
+    assert!(said.contains("`ottla topic replicas 3 --all` adds more when the nodes run again"), "{said}");
+    let (_, said) = ended(nodes.node(1), &["topic", "replicas", "3", "--all"]);
+    assert!(said.contains("start node 3, which is down"), "{said}");
+    let mut produce = ottla(nodes.node(1), &["produce", &topic, "--partition", &lost, "--delivery-timeout", "3"]);
+    let said = String::from_utf8(run(&mut produce, b"a\n").stderr).unwrap();
+    assert!(said.contains("its only replica, on broker 3, is offline") && !said.contains("election"), "{said}");
+}
