@@ -237,6 +237,7 @@ fn of_the_cluster() -> Vec<Denied> {
         denied!(CLUSTER: quorum_messages::QuorumMessagesRequest -> QuorumMessagesResponse, 0),
         denied!(CLUSTER: node_state::NodeStateRequest -> NodeStateResponse, 0),
         denied!(CLUSTER: join_cluster::JoinClusterRequest -> JoinClusterResponse, 0),
+        denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
     ]
 }
 

@@ -255,4 +255,6 @@ pub const SUBJECTS: &[Subject] = subjects! { kafka {
     node_state::NodeStateResponse
     quorum_messages::QuorumMessagesRequest
     quorum_messages::QuorumMessagesResponse
+    report_logs::ReportLogsRequest
+    report_logs::ReportLogsResponse
 } };

@@ -142,6 +142,7 @@ pub const TABLE: &[Api] = &[
     api!(decided between nodes join_cluster::JoinClusterRequest),
     api!(everywhere node_certificate::NodeCertificateRequest),
     api!(everywhere check_access::CheckAccessRequest),
+    api!(between nodes report_logs::ReportLogsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

@@ -59,6 +59,7 @@ const GUARDED: &[Guarded] = guarded! {
         join_cluster::JoinClusterResponse
         node_state::NodeStateResponse
         quorum_messages::QuorumMessagesResponse
+        report_logs::ReportLogsResponse
         update_raft_voter::UpdateRaftVoterResponse
     }
 };

@@ -75,6 +75,7 @@ pub mod push_telemetry;
 pub mod quorum_messages;
 pub mod remove_raft_voter;
 pub mod renew_delegation_token;
+pub mod report_logs;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
 pub mod sync_group;

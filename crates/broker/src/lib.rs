@@ -33,6 +33,7 @@ mod fetching;
 mod followers;
 mod fresh_producer_ids;
 mod handlers;
+mod integrity;
 mod internal_topic_creation;
 mod internal_topics;
 mod listener_view;

@@ -14,6 +14,7 @@ pub mod alterations;
 mod bounds;
 mod cleaning;
 mod cleaning_state;
+mod describing;
 mod errors;
 pub mod flushing;
 mod following;

@@ -14,6 +14,7 @@
 //! | `peers/registration.rs` | the fields that both registrations have |
 //! | `peers/replica_dirs.rs`, `peers/reporting.rs` | the log directories of replicas: which ones the controllers must know, and the reports |
 //! | `peers/in_sync.rs`, `peers/altering.rs` | the in-sync sets of partitions that this node leads: when to request a change, and how |
+//! | `peers/log_reports.rs` | the logs of partitions without a leader, which the active controller compares |
 //! | `peers/leaving.rs` | leaves the cluster in order when the node stops |
 //! | `peers/contact.rs` | the time since this node has heard from a working quorum |
 //! | `peers/own_address.rs` | tells the quorum the addresses of this node |
@@ -32,6 +33,7 @@ mod lease;
 mod leaving;
 mod life;
 mod living;
+mod log_reports;
 mod own_address;
 mod probing;
 mod registering;

@@ -479,6 +479,7 @@ pub(crate) fn registration(
         previous_epoch: -1,
         rack: config.rack.as_deref().map(Into::into),
         // The lock on the data directory proves it.
+        continued_epoch: -1,
         previous_is_gone: true,
         is_other_controller: false,
     }

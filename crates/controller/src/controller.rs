@@ -19,6 +19,7 @@ use crate::error::ControllerError;
 use crate::members::MemberChanges;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
 use crate::queue::Queue;
+use crate::reported_logs::ReportedLogs;
 use crate::request::{Answer, Refused, Request, Ticket};
 use crate::sessions::{Heartbeat, Sessions, Transition};
 use crate::succession::Succession;
@@ -77,6 +78,7 @@ pub struct Controller {
     succession: Succession,
     next_tick: Duration,
     waiting: Queue,
+    reported_logs: ReportedLogs,
     in_flight: Option<InFlight>,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
@@ -139,6 +141,7 @@ impl Controller {
             succession: Succession::default(),
             next_tick: now.monotonic + TICK,
             waiting: Queue::default(),
+            reported_logs: ReportedLogs::default(),
             in_flight: None,
             active_since: None,
             former: None,
@@ -378,6 +381,8 @@ impl Controller {
                     let image = self.quorum.image();
                     alterations.bar(&image, &self.suspicions.suspects(&image));
                 }
+                let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
+                self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
                 let (reply, end) = self.change(&intent, now)?;
                 return Ok((Outcome::Reply(reply), end));
             }

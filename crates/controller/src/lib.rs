@@ -14,6 +14,7 @@
 //! | `members.rs` | the members of the quorum: one voter becomes three |
 //! | `metadata_log.rs` | the readable log of committed batches, with its checkpoints |
 //! | `request.rs`, `queue.rs` | the requests to a controller, its answers, and which requests go first |
+//! | `reported_logs.rs` | the logs of replicas, by which partitions without a replica in sync get a leader |
 //! | `sessions.rs` | which brokers are alive |
 //! | `probe.rs`, `suspicions.rs` | which nodes have probably failed, before their sessions expire |
 //! | `succession.rs` | a dead active controller is replaced at once, and a busy one isn't |
@@ -29,6 +30,7 @@ mod members;
 mod metadata_log;
 mod probe;
 mod queue;
+mod reported_logs;
 mod request;
 mod returns;
 mod sessions;

@@ -46,6 +46,7 @@ impl Request {
                         | Intent::RegisterBroker(_)
                         | Intent::RegisterController(_)
                         | Intent::AlterPartitions(_)
+                        | Intent::RecoverPartitions(_)
                         | Intent::AssignReplicasToDirs(_)
                         | Intent::AllocateProducerIds(_)
                 )

@@ -110,6 +110,7 @@ pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): 
         log_dirs: vec![directory],
         previous_epoch: -1,
         rack: None,
+        continued_epoch: -1,
         previous_is_gone: true,
         is_other_controller: false,
     }

@@ -135,6 +135,7 @@ impl Upkeep {
         }
         let elect = |some: &[Election]| {
             Intent::ElectLeaders(ElectLeaders {
+                logs: Default::default(),
                 election_type: ElectionType::Preferred,
                 partitions: Some(some.to_vec()),
             })

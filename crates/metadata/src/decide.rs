@@ -17,12 +17,15 @@ mod elections;
 mod eligible_leaders;
 mod features;
 mod log_dirs;
+mod lost_quorum;
 mod partition_change;
 mod placement;
 mod producer_ids;
 mod quotas;
 mod raise_replication;
 mod reassign;
+mod recovery;
+mod replica_log;
 mod scram;
 mod suspects;
 mod tokens;
@@ -46,6 +49,7 @@ pub use elections::{
 };
 pub use features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
 pub use log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
+pub use lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
 pub use partition_change::ReplicaDefaults;
 pub use producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use quotas::{
@@ -54,6 +58,8 @@ pub use quotas::{
 };
 pub use raise_replication::RaiseReplication;
 pub use reassign::{Reassign, Reassignment, ReassignmentOutcome};
+pub use recovery::{RecoverPartitions, ReplicaLogs};
+pub use replica_log::{EpochRange, ReplicaLog};
 pub use scram::{AlterScramCredentials, ScramAlteration};
 pub use suspects::ReplaceSuspects;
 pub use tokens::{AlterDelegationToken, TokenChange};
@@ -84,6 +90,8 @@ pub enum Intent {
     ElectLeaders(ElectLeaders),
     /// Elects the leaders that partitions lack, without a request for that.
     BalanceLeaders(BalanceLeaders),
+    /// Elects leaders of partitions without a replica in sync, by the logs of their replicas.
+    RecoverPartitions(RecoverPartitions),
     /// Moves replicas of partitions to other brokers, or cancels that. The controller may refuse this for some partitions and do it
     /// for the others.
     Reassign(Reassign),
@@ -141,6 +149,8 @@ pub enum Reply {
     ElectLeaders(Vec<ElectionOutcome>),
     /// `true` if more partitions may lack their leader than were changed at once.
     BalanceLeaders(bool),
+    /// Confirms the elections that the logs allowed.
+    RecoverPartitions,
     /// For each partition, success or the reason why its replicas do not move, in the order of the request.
     Reassign(Vec<ReassignmentOutcome>),
     /// The number of partitions that are getting more replicas.
@@ -194,6 +204,7 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         }
         Intent::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),
         Intent::BalanceLeaders(i) => Ok(elections::balance(image, defaults, i).map(Reply::BalanceLeaders)),
+        Intent::RecoverPartitions(i) => Ok(recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions)),
         Intent::Reassign(i) => Ok(reassign::decide(image, defaults, i).map(Reply::Reassign)),
         Intent::RaiseReplication(i) => Ok(raise_replication::decide(image, defaults, i).map(Reply::RaiseReplication)),
         Intent::UpdateFeatures(i) => {

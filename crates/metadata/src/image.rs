@@ -23,9 +23,11 @@ pub use broker::Broker;
 pub use config::{Configs, NamedConfigs};
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use scram::{CredentialLook, ScramUsers};
+pub(crate) use snapshot::partition_record;
 pub use tokens::DelegationTokens;
 pub use topic::{Partition, Topic, Topics};
 
+use crate::features::{OTTLA_FEATURE, SELF_HEALING};
 use crate::records::{ConfigRecord, ConfigResource, FeatureLevelRecord, RegisterControllerRecord};
 use crate::{Batch, LogEnd, Record};
 
@@ -118,6 +120,12 @@ impl Image {
     /// Returns the registrations of all controllers, sorted by node id. Controllers of Ottla need none.
     pub fn controllers(&self) -> impl Iterator<Item = &Arc<RegisterControllerRecord>> {
         self.controllers.values()
+    }
+
+    /// Returns whether the controller of `node` takes part in quick failover and in the recovery of partitions.
+    pub fn has_self_healing_controller(&self, node: BrokerId) -> bool {
+        let mut features = self.controllers.get(&node).into_iter().flat_map(|controller| &controller.features);
+        features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING))
     }
 
     /// Returns all topics of the cluster, which can be looked up by name and id.

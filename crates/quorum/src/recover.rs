@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use host::Disk;
-use metadata::{Batch, LogEnd, Voter};
+use metadata::decide::after_lost_quorum;
+use metadata::{Batch, Image, LogEnd, Voter};
 use raft::eraftpb::{Entry, EntryType, HardState};
 use record::{BrokerId, Uuid};
 
@@ -59,11 +60,18 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, Re
     let member = Voter { node: identity.node, directory, ..own };
     // A term of its own distinguishes the new state from whatever the old quorum may have decided at this index.
     let position = Position { index: applied.position.index, term: hard_state.term + 1 };
-    let image = Arc::unwrap_or_clone(applied.image);
+    let image = corrected(&applied.image).map_err(OpenError::Quorum)?;
     let (end, cluster) = (image.end(), image.cluster_id());
     let applied = sole_voter(&member, position, image, applied.removed);
     state::write(disk, &files.state, (&member).into(), &applied).map_err(OpenError::Quorum)?;
     Ok(Recovered { node: identity.node, end, cluster, lost, unconfirmed })
+}
+
+/// Returns the metadata with the corrections for decisions that only the lost members knew.
+fn corrected(image: &Image) -> Result<Image, QuorumError> {
+    let LogEnd { offset: base_offset, epoch } = image.end();
+    let batch = Batch { base_offset, epoch, timestamp_ms: 0, records: after_lost_quorum(image) };
+    Ok(image.after(&batch)?.expect("the batch begins at the end of the image"))
 }
 
 /// Lets the stopped node with the cluster metadata in `dir` return to its cluster as a new member with the directory id `directory`, after

@@ -5,6 +5,7 @@ mod leftovers;
 mod names;
 mod offsets;
 mod old_format;
+mod replicas_note;
 mod session;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +30,7 @@ pub use leftovers::{DirContents, Leftover};
 pub use names::LeftoverKind;
 pub(crate) use names::leftover as leftover_name;
 pub use old_format::find_old_format;
+pub use replicas_note::{ReplicasNote, SyncedTopics};
 pub use session::{LastStop, LastUse, last_use};
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
@@ -55,6 +57,8 @@ pub struct LogDir {
     pub(crate) claims_logs: AtomicBool,
     /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as clean.
     unopened: Mutex<BTreeSet<String>>,
+    /// The paths of the logs from whose end recovery has removed bytes.
+    cut: Mutex<BTreeSet<PathBuf>>,
     recovery_points: OffsetsFile,
     log_start_offsets: OffsetsFile,
     high_watermarks: OffsetsFile,
@@ -90,6 +94,7 @@ impl LogDir {
             broker_epoch: AtomicI64::new(NO_EPOCH),
             claims_logs: AtomicBool::new(false),
             unopened: Mutex::default(),
+            cut: Mutex::default(),
             recovery_points: OffsetsFile::new(RECOVERY_POINTS),
             log_start_offsets: OffsetsFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
             high_watermarks: OffsetsFile::new(HIGH_WATERMARKS),
@@ -277,6 +282,33 @@ impl LogDir {
     /// next process has all records of this one (KIP-966).
     pub fn set_broker_epoch(&self, epoch: i64) {
         self.broker_epoch.store(epoch, Ordering::Release);
+    }
+
+    /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be read vouches
+    /// for nothing.
+    pub fn replicas_note(&self) -> Option<ReplicasNote> {
+        match self.failed() {
+            true => Some(ReplicasNote::VOID),
+            false => ReplicasNote::read(&self.disk, &self.path).unwrap_or(Some(ReplicasNote::VOID)),
+        }
+    }
+
+    /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail the directory,
+    /// after which no note counts.
+    pub fn store_replicas_note(&self, note: &ReplicasNote) {
+        if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
+            let _ = self.watch_sync(ReplicasNote::clear(&self.disk, &self.path));
+        }
+    }
+
+    /// Returns whether recovery has removed bytes from the end of the log `name`.
+    pub fn has_cut(&self, name: &str) -> bool {
+        lock(&self.cut).contains(&self.path.join(name))
+    }
+
+    /// Notes that recovery removes bytes from the end of the log at `path`.
+    pub(crate) fn note_cut(&self, path: &Path) {
+        lock(&self.cut).insert(path.to_path_buf());
     }
 
     pub(crate) fn is_trusted(&self) -> bool {

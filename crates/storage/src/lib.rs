@@ -79,7 +79,8 @@ pub use compaction::{
 };
 pub use config::LogConfig;
 pub use dir::{
-    DirContents, LastStop, LastUse, Leftover, LeftoverKind, LogDir, LogDirFailed, find_old_format, last_use,
+    DirContents, LastStop, LastUse, Leftover, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
+    find_old_format, last_use,
 };
 pub use end::{LogPosition, PositionCell};
 pub use log::{AppendError, AppendFinishedError, AppendOutcome, CloseError, EndTransactionError, Flush, Log, Outcomes};

@@ -104,6 +104,7 @@ api_keys! { OWN_DEFINITIONS:
     20004 JOIN_CLUSTER "JoinCluster" 0..=0 0;
     20005 NODE_CERTIFICATE "NodeCertificate" 0..=0 0;
     20006 CHECK_ACCESS "CheckAccess" 0..=0 0;
+    20007 REPORT_LOGS "ReportLogs" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

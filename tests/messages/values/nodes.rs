@@ -34,10 +34,6 @@ structs! {
     fetch_snapshot::LeaderIdAndEpoch { leader_id, leader_epoch }
     fetch_snapshot::NodeEndpoint<'static> { node_id, host, port }
 
-    broker_registration::BrokerRegistrationRequest<'static> {
-        broker_id, cluster_id, incarnation_id, listeners, features, rack, is_migrating_zk_broker, log_dirs,
-        previous_broker_epoch,
-    }
     broker_registration::Listener<'static> { name, host, port, security_protocol }
     broker_registration::Feature<'static> { name, min_supported_version, max_supported_version }
     broker_registration::BrokerRegistrationResponse { throttle_time_ms, error_code, broker_epoch }
@@ -90,6 +86,13 @@ structs! {
     check_access::CheckAccessResponse<'static> { error_code, error_message, decisions }
     check_access::AccessDecision<'static> { is_allowed, reason }
 
+    report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
+    report_logs::ReportedLog<'static> {
+        topic_id, partition_index, leader_epoch, log_start_offset, log_end_offset, high_watermark, epochs, is_intact,
+    }
+    report_logs::ReportedEpoch { epoch, start_offset }
+    report_logs::ReportLogsResponse { error_code }
+
     explain_group::ExplainGroupRequest<'static> { group_id }
     explain_group::ExplainGroupResponse<'static> { error_code, entries }
     explain_group::ExplainGroupEntry<'static> { timestamp, text }
@@ -114,5 +117,23 @@ structs! {
     }
     join_cluster::JoinClusterResponse<'static> {
         error_code, error_message, is_retriable, cluster_id, node_id, controllers, certificate_chain, ca_certificate,
+    }
+}
+
+/// Generates a request without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+impl Generate for broker_registration::BrokerRegistrationRequest<'static> {
+    fn generate(random: &mut Random, version: i16) -> Self {
+        Self {
+            broker_id: Generate::generate(random, version),
+            cluster_id: Generate::generate(random, version),
+            incarnation_id: Generate::generate(random, version),
+            listeners: Generate::generate(random, version),
+            features: Generate::generate(random, version),
+            rack: Generate::generate(random, version),
+            is_migrating_zk_broker: Generate::generate(random, version),
+            log_dirs: Generate::generate(random, version),
+            previous_broker_epoch: Generate::generate(random, version),
+            ..Self::default()
+        }
     }
 }

@@ -87,6 +87,7 @@ pub(crate) fn registration(node: Node, cluster_id: Uuid, boot: u64) -> RegisterB
         features: features.map(feature).collect(),
         log_dirs: vec![Uuid([100 + node as u8; 16])],
         previous_epoch: -1,
+        continued_epoch: -1,
         rack: None,
         previous_is_gone: false,
         is_other_controller: false,

@@ -17,17 +17,20 @@ use super::inbox::{Inbox, InboxReceiver, Orders};
 use super::partition_move::FinishedCopy;
 use super::strays::KnownTopics;
 use crate::coordinators::Coordinators;
+use crate::integrity::Integrity;
 use crate::log_dirs::DuplicateLogError;
 use crate::logs_open::LogsOpen;
 use crate::metrics::{Metrics, ThreadEndGuard};
 use crate::tasks::TasksSignal;
 use crate::transactions::TransactionCoordinators;
-use crate::view::{HostedTopic, View};
+use crate::view::View;
 
 /// The state of the thread `hosting`, which makes this node match the cluster metadata.
 pub struct Following {
     /// The part that opens the logs of this node's partitions, and takes them out of service.
     pub hosting: Hosting,
+    /// The knowledge of which replicas may have lost records.
+    pub integrity: Integrity,
     /// The latest view of the cluster: the metadata and the open partitions. The thread replaces it, and request handlers read it.
     pub published: Arc<ArcSwap<View>>,
     /// The clock that decides when deleted files are removed.
@@ -150,6 +153,7 @@ impl Following {
             return Some(Err(error));
         }
         drop(known);
+        self.integrity.before_opening(&image);
         self.publish(image);
         self.metrics.note_recovered(self.clock.monotonic().saturating_sub(began));
         self.hosting.flush_recovered(&self.published.load());
@@ -164,6 +168,8 @@ impl Following {
         if view.is_newer_than(&image) {
             return;
         }
+        let synced = self.hosting.synced_topics(&image);
+        self.integrity.before_settings(&synced);
         if self.hosting.configure(&view, &image) {
             for tasks in &self.tasks {
                 // Fails when an earlier signal is still waiting, which has the same effect.
@@ -172,24 +178,27 @@ impl Following {
         }
         self.hosting.retire(&view, &image, self.clock.monotonic());
         let opened = self.hosting.open(&view, &image);
-        self.publish_opened(&view, image, opened);
+        let next = view.next(Arc::clone(&image), opened);
+        self.integrity.after_opening(&next);
+        self.publish_view(&view, next);
+        self.integrity.update(&image, synced);
     }
 
     fn open_offline(&mut self) {
         let view = self.published.load_full();
         let opened = self.hosting.open_offline(&view);
-        self.publish_opened(&view, Arc::clone(view.image()), opened);
+        self.publish_view(&view, view.next(Arc::clone(view.image()), opened));
     }
 
     fn replace_log(&mut self, finished: FinishedCopy) {
         let view = self.published.load_full();
         if let Some(topic) = self.hosting.replace_log(&view, finished, self.clock.monotonic()) {
-            self.publish_opened(&view, Arc::clone(view.image()), vec![topic]);
+            self.publish_view(&view, view.next(Arc::clone(view.image()), vec![topic]));
         }
     }
 
-    fn publish_opened(&self, view: &View, image: Arc<Image>, opened: Vec<HostedTopic>) {
-        let next = Arc::new(view.next(image, opened));
+    fn publish_view(&self, view: &View, next: View) {
+        let next = Arc::new(next);
         self.published.store(Arc::clone(&next));
         self.hosting.follow_leaders(view, &next);
         self.coordinators.published(view, &next);

@@ -10,7 +10,7 @@ use config::{ThrottledRates, TopicConfig, cordon, in_force};
 use host::Pool;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{DirContents, Leftover, LeftoverKind, Log, LogDir, MoveResult};
+use storage::{DirContents, Leftover, LeftoverKind, Log, LogDir, MoveResult, SyncedTopics};
 
 use super::opening::{LogOpener, LogUnavailable, NeededLog};
 use super::partition_move::FinishedCopy;
@@ -460,6 +460,19 @@ impl Hosting {
             }
         }
         changed
+    }
+
+    /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns none for a single broker, which has no use for
+    /// them.
+    pub fn synced_topics(&self, image: &Image) -> SyncedTopics {
+        const KEY: &str = "flush.messages";
+        if image.brokers().nth(1).is_none() {
+            return SyncedTopics::default();
+        }
+        let by_default = self.defaults_of(image).log_config().flush_messages == 1;
+        let own = |topic: &Topic| Some(topic.configs.value(KEY)?.trim().parse() == Ok(1));
+        let exceptions = image.topics().iter().filter(|topic| own(topic).is_some_and(|own| own != by_default));
+        SyncedTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
     }
 
     /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of all

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::PathBuf;
 
+use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
 use storage::{Leftover, LeftoverKind, LogDir};
@@ -36,8 +37,8 @@ pub enum LogOwner {
     OtherBrokers,
     /// The log belongs to a topic whose deletion the metadata log records, so it is deleted.
     DeletedTopic,
-    /// The log is a stray: the metadata has neither its topic nor a record of the topic's deletion, or the topic has no such
-    /// partition.
+    /// The log is a stray: the metadata has neither its topic nor a record of the topic's deletion, the topic has no such
+    /// partition, or decisions on the partition may have been lost with a quorum.
     Unknown,
 }
 
@@ -109,6 +110,8 @@ impl KnownTopics<'_> {
     fn owner_of_partition(&self, topic: &Topic, index: &str) -> LogOwner {
         match index.parse().ok().and_then(|index| topic.partition(PartitionIndex(index))) {
             Some(partition) if partition.replicas.contains(&self.broker) => LogOwner::Partition,
+            // The decision that moved the partition to this node may be lost.
+            Some(partition) if has_outlived_a_quorum(partition) => LogOwner::Unknown,
             Some(partition) if !partition.replicas.is_empty() => LogOwner::OtherBrokers,
             _ => LogOwner::Unknown,
         }

@@ -63,6 +63,7 @@ fn registration(request: &BrokerRegistrationRequest<'_>) -> Option<RegisterBroke
         features: features.collect(),
         log_dirs: request.log_dirs.iter().collect(),
         previous_epoch: request.previous_broker_epoch,
+        continued_epoch: request.continued_broker_epoch,
         rack: request.rack.map(Into::into),
         // The controller knows whether the previous process is gone.
         previous_is_gone: false,

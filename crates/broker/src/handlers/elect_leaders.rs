@@ -41,7 +41,7 @@ pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Ou
         return Handled::Done;
     }
     let partitions = request.topic_partitions.map(|topics| topics.iter().flat_map(|topic| elections(&topic)).collect());
-    let elections = ElectLeaders { election_type, partitions };
+    let elections = ElectLeaders { election_type, partitions, logs: Default::default() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     Handled::later(async move {
         let results = node.control.elect_leaders(elections).await;

@@ -15,7 +15,7 @@ use wire::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
-use wire::{Array, ErrorCode, Message, Request};
+use wire::{ApiKey, Array, ErrorCode, Message, Request};
 
 use super::Peers;
 use crate::errors::KafkaError;
@@ -139,7 +139,11 @@ impl Peers {
         deadline: Instant,
     ) -> Option<ResponseFrame> {
         let link = self.link_to_active(links, deadline).await?;
-        timeout_at(deadline, link.call(request)).await.ok()?.ok()
+        let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
+        match Q::API_KEY.0 > ApiKey::OWN_FROM {
+            true => timeout_at(deadline, connection.call_unlisted(request)).await.ok()?.ok(),
+            false => timeout_at(deadline, connection.call(request)).await.ok()?.ok(),
+        }
     }
 
     async fn link_to_active(&self, links: &Links, deadline: Instant) -> Option<Arc<Link>> {

@@ -136,6 +136,7 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         is_migrating_zk_broker: false,
         log_dirs: registration.log_dirs.iter().copied().collect(),
         previous_broker_epoch: registration.previous_epoch,
+        continued_broker_epoch: registration.continued_epoch,
     };
     let response = peers.call_active(&request, deadline(peers)).await;
     let Some(response) = response else { return LifeAnswer::Nothing };

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::in_sync::LedPartitions;
 use super::replica_dirs::ReplicaDirs;
+use crate::integrity::Doubts;
 
 /// The end of a broker's life.
 pub type LifeEnd = End;
@@ -30,4 +31,6 @@ pub struct Living {
     pub replicas: ReplicaDirs,
     /// The partitions that the broker leads.
     pub led: LedPartitions,
+    /// The replicas of the broker that may have lost records.
+    pub doubts: Doubts,
 }

@@ -77,6 +77,8 @@ impl Peers {
         let peers = self.clone();
         self.runtime().spawn(self.clone().report_directories(living.replicas.clone(), living.images.clone()));
         self.runtime().spawn(self.clone().keep_in_sync(living.led.clone(), living.images.clone()));
+        let published = Arc::clone(&living.replicas.published);
+        self.runtime().spawn(self.clone().report_logs(published, living.doubts.clone(), living.images.clone()));
         self.runtime().spawn(async move {
             let end = live(&peers, living).await;
             if let LifeEnd::Refused(refusal) = end {
@@ -211,6 +213,7 @@ mod tests {
             log_dirs: Vec::new(),
             previous_epoch: -1,
             rack: None,
+            continued_epoch: -1,
             previous_is_gone: false,
             is_other_controller: false,
         }
@@ -227,6 +230,7 @@ mod tests {
         let living = Living {
             registration: registration(),
             timing: Timing::default(),
+            doubts: Default::default(),
             clock: clock.clone(),
             images,
             logs_open,

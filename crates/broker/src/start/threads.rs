@@ -24,6 +24,7 @@ use crate::control::{
     Control, ControllerThread, Decisions, Following, Hosting, HostingThread, Inbox, LogOpener, QuorumState,
     ReplicationParts, Trash,
 };
+use crate::integrity::Integrity;
 use crate::log_dirs::LogDirs;
 use crate::logs_open::LogsOpen;
 use crate::metrics::Metrics;
@@ -105,8 +106,10 @@ pub fn start_threads(
         max_lag: config.replication.max_lag,
         clock: metrics.clock.clone(),
     };
-    let (log_dirs, hosting) = hosting(disk, config, directories, observed, (trash, replication))?;
-    let registration = RegisterBroker { previous_epoch: log_dirs.last_broker_epoch(), ..registration };
+    let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
+    let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
+    let (registration, doubts) =
+        (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
     let coordinators = start_coordinators(config, &published, metrics, route)?;
@@ -118,6 +121,7 @@ pub fn start_threads(
     let (images, image_receiver) = watch::channel(Arc::default());
     let following = Following {
         hosting,
+        integrity,
         published,
         clock: metrics.clock.clone(),
         tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
@@ -131,7 +135,7 @@ pub fn start_threads(
     };
     let (clock, is_open) = (metrics.clock.clone(), logs_open.subscribe());
     let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
-    let living = Living { registration: registered, timing, clock, images, logs_open: is_open, replicas, led };
+    let living = Living { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
     let parts = SourceParts {
         peers: &peers,
         log_dirs: &log_dirs,
@@ -242,13 +246,14 @@ fn hosting(
     directories: Directories,
     observed: &Observed,
     (trash, replication): (&Trash, ReplicationParts),
-) -> Result<(Arc<LogDirs>, Hosting), StartError> {
+) -> Result<(Arc<LogDirs>, Hosting, Integrity), StartError> {
     let (log_dirs, stops) = match config.cluster.roles.broker {
         true => directories.open(disk, open_files_max())?,
         false => (LogDirs::none(), Vec::new()),
     };
     let log_dirs = Arc::new(log_dirs);
     let _ = observed.dirs.set(Arc::clone(&log_dirs));
+    let integrity = Integrity::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
     let opener = LogOpener {
         dirs: Arc::clone(&log_dirs),
         stops,
@@ -260,7 +265,7 @@ fn hosting(
     let pools = pools.collect::<io::Result<Vec<_>>>().map_err(StartError::Threads)?;
     let (defaults, cordoned) = (config.topic_defaults.clone(), config.cordoned_log_dirs.clone());
     let hosting = Hosting::new(opener, config.broker_id(), defaults, cordoned, pools, trash.clone(), replication);
-    Ok((log_dirs, hosting))
+    Ok((log_dirs, hosting, integrity))
 }
 
 /// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for connections.

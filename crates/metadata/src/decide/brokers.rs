@@ -6,6 +6,7 @@ use std::sync::Arc;
 use record::{BrokerId, Uuid};
 
 use super::decision::Decision;
+use super::elections::Restart;
 use super::partition_change::{self, ReplicaDefaults, Rules};
 use super::{elections, eligible_leaders};
 use crate::records::{
@@ -30,6 +31,9 @@ pub struct RegisterBroker {
     pub log_dirs: Vec<Uuid>,
     /// The epoch of the broker's last registration if its last process stopped in order; otherwise -1 (KIP-966).
     pub previous_epoch: i64,
+    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise -1. A broker
+    /// notes none while it knows that a replica on which a partition relies may have lost records.
+    pub continued_epoch: i64,
     /// The rack of the broker (`broker.rack`); `None` if not configured.
     pub rack: Option<Arc<str>>,
     /// `true` if the process that registered the broker id before has ended: its session has expired, or it had locked the
@@ -115,12 +119,20 @@ pub(super) fn register(
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
             let rules = Rules::new(image, defaults);
-            match image.broker(intent.id).is_some_and(|known| known.epoch != intent.previous_epoch) {
-                true => records.extend(elections::after_crash(rules, image, intent.id)),
-                false => records.extend(elections::after_fencing(rules, image, intent.id)),
-            }
+            let restart = image.broker(intent.id).map(|known| restart(known, intent));
+            let restart = restart.unwrap_or(Restart { is_clean: true, ..Restart::default() });
+            records.extend(elections::after_restart(rules, image, intent.id, restart));
             Ok(Decision { records, reply })
         }
+    }
+}
+
+fn restart(known: &Broker, intent: &RegisterBroker) -> Restart {
+    let kept = known.log_dirs.iter().filter(|dir| intent.log_dirs.contains(dir)).count();
+    Restart {
+        is_clean: known.epoch == intent.previous_epoch,
+        is_continued: known.epoch == intent.continued_epoch && kept == known.log_dirs.len(),
+        is_emptied: kept == 0 && !known.log_dirs.is_empty(),
     }
 }
 

@@ -6,6 +6,7 @@ use record::{BrokerId, PartitionIndex};
 
 use super::decision::Decision;
 use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted, partitions, without};
+use super::recovery::{self, ReplicaLogs};
 use crate::{Image, MAX_TOPIC_NAME_LEN, Record, Refusal};
 
 /// A request to elect leaders of partitions.
@@ -15,6 +16,8 @@ pub struct ElectLeaders {
     pub election_type: ElectionType,
     /// The partitions to elect leaders for; `None` for all partitions.
     pub partitions: Option<Vec<Election>>,
+    /// The logs of the replicas of partitions without a leader, for unclean elections. The controller fills this in.
+    pub logs: ReplicaLogs,
 }
 
 /// The replicas that an election may choose as leader.
@@ -22,7 +25,7 @@ pub struct ElectLeaders {
 pub enum ElectionType {
     /// Elects the first replica of the partition's assignment if it is in sync.
     Preferred,
-    /// Elects any replica if the partition has no leader. Records that only other replicas have are lost.
+    /// Elects the live replica with the best log if the partition has no leader. Records that only other replicas have are lost.
     Unclean,
 }
 
@@ -72,7 +75,7 @@ pub(super) fn decide(
     let rules = Rules::new(image, defaults);
     let mut records = Vec::new();
     let mut hold = |election: Election| {
-        let elected = find(image, &election).and_then(|known| elect(&rules, known, intent.election_type));
+        let elected = find(image, &election).and_then(|known| elect(&rules, known, intent));
         ElectionOutcome { election, result: elected.map(|record| records.push(record)) }
     };
     let reply = match &intent.partitions {
@@ -98,8 +101,8 @@ fn find<'a>(image: &'a Image, election: &Election) -> Result<KnownPartition<'a>,
     Ok(KnownPartition { topic, index: *index, partition })
 }
 
-fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, election_type: ElectionType) -> Result<Record, Refusal> {
-    let partition = known.partition;
+fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, intent: &ElectLeaders) -> Result<Record, Refusal> {
+    let (partition, election_type) = (known.partition, intent.election_type);
     let (is_needed, refusal) = match election_type {
         ElectionType::Preferred => (!has_preferred_leader(known), Refusal::PreferredLeaderNotAvailable),
         ElectionType::Unclean => (partition.leader.is_none(), Refusal::EligibleLeadersNotAvailable),
@@ -113,7 +116,8 @@ fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, election_type: ElectionTy
         ..Wanted::present(partition)
     };
     let elected = rules.change(known, wanted).filter(|record| record.leader.0 >= 0);
-    elected.map(Record::from).ok_or(refusal)
+    let best = || recovery::elect_best(rules, known, &intent.logs).filter(|_| election_type == ElectionType::Unclean);
+    elected.or_else(best).map(Record::from).ok_or(refusal)
 }
 
 /// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that need this.
@@ -146,14 +150,36 @@ pub(super) fn after_fencing<'a>(rules: Rules<'a>, image: &'a Image, gone: Broker
     })
 }
 
-/// Returns the records that change partitions when a broker starts again that has not stopped in order. Its replicas may lack
-/// committed records, so they are no longer eligible leaders either.
-pub(super) fn after_crash<'a>(rules: Rules<'a>, image: &'a Image, damaged: BrokerId) -> impl Iterator<Item = Record> {
-    let rules = rules.without(damaged);
-    let is_hit = move |known: &KnownPartition<'_>| serves(known, damaged) || known.partition.elr().contains(&damaged);
+/// What the registration of a new process tells about the logs of its broker.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Restart {
+    /// `true` if the previous process stopped in order.
+    pub(super) is_clean: bool,
+    /// `true` if the broker has the log directories of the previous process, and knew of no loss of records in them then.
+    pub(super) is_continued: bool,
+    /// `true` if the broker has none of the log directories of the previous process.
+    pub(super) is_emptied: bool,
+}
+
+/// Returns the records that change partitions when `broker` registers a new process. It leaves the in-sync replicas. Unless it has
+/// stopped in order, its replicas may lack committed records, and are no longer eligible leaders.
+pub(super) fn after_restart<'a>(
+    rules: Rules<'a>,
+    image: &'a Image,
+    broker: BrokerId,
+    restart: Restart,
+) -> impl Iterator<Item = Record> {
+    let rules = rules.without(broker);
+    let is_hit = move |known: &KnownPartition<'_>| serves(known, broker) || known.partition.had_all_records(broker);
     partitions(image).filter(is_hit).filter_map(move |known| {
-        let isr = without(&known.partition.isr, &[damaged]);
-        let wanted = Wanted { isr, damaged: Some(damaged), ..Wanted::present(known.partition) };
+        let only_if = |is_so: bool| is_so.then_some(broker);
+        let wanted = Wanted {
+            isr: without(&known.partition.isr, &[broker]),
+            crashed: only_if(!restart.is_clean),
+            forgotten: only_if(!restart.is_continued),
+            emptied: only_if(restart.is_emptied),
+            ..Wanted::present(known.partition)
+        };
         rules.change(known, wanted).map(Record::from)
     })
 }

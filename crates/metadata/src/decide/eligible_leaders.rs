@@ -105,7 +105,7 @@ pub(super) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
     }
     let is_doubtful = |known: &KnownPartition<'_>| {
         !known.partition.isr.is_empty()
-            && !known.partition.elr().is_empty()
+            && !(known.partition.elr().is_empty() && known.partition.last_known_elr().is_empty())
             && (changed.contains(&ConfigResource::DefaultBroker)
                 || changed.contains(&ConfigResource::Topic(Arc::clone(&known.topic.name))))
     };

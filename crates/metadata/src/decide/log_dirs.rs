@@ -90,7 +90,7 @@ fn replacement(
     wanted: Wanted,
 ) -> Option<PartitionChangeRecord> {
     // What the directory had not written yet is lost.
-    let wanted = Wanted { isr: without(&wanted.isr, &[broker]), damaged: Some(broker), ..wanted };
+    let wanted = Wanted { isr: without(&wanted.isr, &[broker]), damaged: vec![broker], ..wanted };
     rules.without(broker).change(known, wanted).filter(|change| change.leader != BrokerId::NONE)
 }
 

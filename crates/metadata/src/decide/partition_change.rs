@@ -4,10 +4,11 @@
 //!
 //! 1. A reassignment is complete when its new replicas are in sync (KIP-455).
 //! 2. Too few in-sync replicas can't commit records. Who leaves them then still has all committed records, and stays an eligible
-//!    leader (KIP-966).
-//! 3. The leader stays if it can. Otherwise the first replica in the assignment that is in sync and active leads, or an eligible
-//!    leader if no replica is in sync. Any other choice may lose records. It is made only if nobody else can lead, for the last known
-//!    leader or where `unclean.leader.election.enable` allows it.
+//!    leader (KIP-966). After a crash of its broker, it is a last known eligible leader.
+//! 3. The leader stays if it can. Otherwise the first replica in the assignment that is in sync and active leads. Without one, the
+//!    partition has no leader until the logs of its replicas are compared ([`super::recovery`]). Where a replica can't take part in
+//!    that, Kafka's rule holds: an eligible leader leads, or else the last known leader, or any replica if
+//!    `unclean.leader.election.enable` allows it.
 //! 4. A new leader begins a new leader epoch. So does the loss of a replica, which thus can't fetch any more.
 
 use record::{BrokerId, PartitionIndex, Uuid};
@@ -66,8 +67,16 @@ pub(super) struct Wanted {
     pub(super) leader_recovery_state: i8,
     /// A replica that lies in another log directory from now on.
     pub(super) directory: Option<(BrokerId, Uuid)>,
-    /// A broker that has not stopped in order, so that its replica may lack committed records.
-    pub(super) damaged: Option<BrokerId>,
+    /// The brokers whose replica may lack committed records, so that nothing counts that the metadata know about it.
+    pub(super) damaged: Vec<BrokerId>,
+    /// A broker that has crashed and still has its disks. Its replica lacks no committed record if the crash lost none.
+    pub(super) crashed: Option<BrokerId>,
+    /// A broker that is no last known eligible leader any more, because it can't vouch for its records through an earlier crash.
+    pub(super) forgotten: Option<BrokerId>,
+    /// A broker that has none of its former log directories.
+    pub(super) emptied: Option<BrokerId>,
+    /// The leader that a comparison of the logs has chosen.
+    pub(super) recovered: Option<Elected>,
     /// `true` if the preferred leader shall lead, even if the present one could stay.
     pub(super) prefers_first: bool,
     /// `true` if any replica may lead when no other can, whatever the configs of the topic say.
@@ -84,7 +93,11 @@ impl Wanted {
             isr: partition.isr.to_vec(),
             leader_recovery_state: partition.leader_recovery_state(),
             directory: None,
-            damaged: None,
+            damaged: Vec::new(),
+            crashed: None,
+            forgotten: None,
+            emptied: None,
+            recovered: None,
             prefers_first: false,
             accepts_loss: false,
         }
@@ -139,7 +152,7 @@ impl<'a> Rules<'a> {
         wanted.complete_reassignment();
         let directories = self.directories(partition, &wanted);
         let mut elr = self.eligible_leaders(known, &wanted);
-        let election = self.elect(known, &wanted, &elr, directories.as_deref());
+        let election = wanted.recovered.or_else(|| self.elect(known, &wanted, &elr, directories.as_deref()));
         let leader = election.map(|elected| elected.leader);
         match election {
             Some(Elected { leader, is_clean: false }) => {
@@ -157,7 +170,11 @@ impl<'a> Rules<'a> {
         let has_lost_replica = partition.replicas.iter().any(|id| !wanted.replicas.contains(id));
         let is_same_term = leader == partition.leader && !has_lost_replica;
         let recovery_changes = wanted.leader_recovery_state != partition.leader_recovery_state();
-        let last_known = self.last_known_leader(partition, leader);
+        let last_known = match election {
+            Some(Elected { is_clean: false, .. }) => Vec::new(),
+            _ if self.compares_logs(&wanted.replicas) => self.last_known_eligible_leaders(known, &wanted, &elr),
+            _ => self.last_known_leader(partition, &wanted, leader),
+        };
         let unchanged = PartitionChangeRecord { topic_id: topic.id, partition_id: index, ..Default::default() };
         let record = PartitionChangeRecord {
             isr: changed(wanted.isr, &partition.isr),
@@ -182,6 +199,22 @@ impl<'a> Rules<'a> {
         }
     }
 
+    /// Returns whether a partition with these replicas gets its leader by a comparison of their logs, when none is in sync.
+    pub(super) fn compares_logs(&self, replicas: &[BrokerId]) -> bool {
+        let describes_logs = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_self_healing());
+        replicas.len() > 1 && replicas.iter().all(describes_logs)
+    }
+
+    /// Returns whether the cluster has the feature of eligible leader replicas.
+    pub(super) fn has_elr(&self) -> bool {
+        self.has_elr
+    }
+
+    /// Returns the epoch of a broker's registration; `None` if it isn't registered.
+    pub(super) fn broker_epoch(&self, id: BrokerId) -> Option<i64> {
+        self.image.broker(id).map(|broker| broker.epoch)
+    }
+
     /// Returns the leader of a partition in its wanted state; `None` if no replica can lead.
     fn elect(
         &self,
@@ -199,13 +232,22 @@ impl<'a> Rules<'a> {
             None => partition.directory(*id),
         };
         let can_lead = |id: &&BrokerId| self.can_lead(**id, directory(id));
-        let has_all_records = |id: &&BrokerId| wanted.isr.contains(id) || (wanted.isr.is_empty() && elr.contains(id));
+        let compares_logs = self.compares_logs(&wanted.replicas);
+        // Without the feature, the last replica in sync stays in the set through crashes and new disks.
+        if compares_logs && !self.has_elr && partition.leader.is_none() {
+            return None;
+        }
+        let is_eligible = |id: &BrokerId| !compares_logs && wanted.isr.is_empty() && elr.contains(id);
+        let has_all_records = |id: &&BrokerId| wanted.isr.contains(id) || is_eligible(id);
         let preferred = wanted.replicas.first().filter(|_| wanted.prefers_first);
         let mut in_order = preferred.into_iter().chain(&partition.leader).chain(&wanted.replicas);
         // The records of a leader whose log directory has failed can still be read. A follower that reads them can lead then.
         let reader = || partition.leader.as_ref().filter(|id| wanted.isr.contains(id) && self.can_lead(**id, None));
         if let Some(leader) = in_order.find(|id| has_all_records(id) && can_lead(id)).or_else(reader) {
             return Some(Elected { leader: *leader, is_clean: true });
+        }
+        if compares_logs {
+            return None;
         }
         let last_known = match partition.last_known_elr() {
             [last] if self.has_elr && wanted.isr.is_empty() && elr.is_empty() => Some(last),
@@ -220,7 +262,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns whether a broker may lead a partition whose replica lies in `directory`: the broker is active, and the directory works.
-    fn can_lead(&self, id: BrokerId, directory: Option<Uuid>) -> bool {
+    pub(super) fn can_lead(&self, id: BrokerId, directory: Option<Uuid>) -> bool {
         let is_fenced = |fenced: bool| fenced && self.returning != Some(id);
         self.leaving != Some(id)
             && self.image.broker(id).is_some_and(|broker| {
@@ -234,29 +276,52 @@ impl<'a> Rules<'a> {
     /// too few to commit records.
     fn eligible_leaders(&self, known: KnownPartition<'_>, wanted: &Wanted) -> Vec<BrokerId> {
         let (partition, count) = (known.partition, wanted.replicas.len());
-        if !self.has_elr || wanted.isr.len() >= count.min(self.min_in_sync(known.topic)) {
+        if !self.has_elr || self.can_commit(known, wanted) {
             return Vec::new();
         }
         // Nobody has the records that the only replica may have lost, so there is no better leader.
-        let is_damaged = |id: &BrokerId| wanted.damaged == Some(*id) && count > 1;
+        let is_damaged = |id: &BrokerId| (wanted.damaged.contains(id) || wanted.crashed == Some(*id)) && count > 1;
         let had_all_records = |id: &BrokerId| partition.isr.contains(id) || partition.elr().contains(id);
         let replicas = wanted.replicas.iter().copied();
         replicas.filter(|id| had_all_records(id) && !wanted.isr.contains(id) && !is_damaged(id)).collect()
     }
 
-    /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With `leader` the list
-    /// is empty.
-    fn last_known_leader(&self, partition: &Partition, leader: Option<BrokerId>) -> Vec<BrokerId> {
-        match (leader, partition.last_known_elr()) {
-            _ if !self.has_elr => Vec::new(),
-            (Some(_), _) => Vec::new(),
-            (None, []) => partition.leader.into_iter().collect(),
-            (None, known) => known.to_vec(),
+    /// Returns the replicas that would be eligible leaders if their broker had not crashed since they left the in-sync ones.
+    fn last_known_eligible_leaders(
+        &self,
+        known: KnownPartition<'_>,
+        wanted: &Wanted,
+        elr: &[BrokerId],
+    ) -> Vec<BrokerId> {
+        if !self.has_elr || self.can_commit(known, wanted) {
+            return Vec::new();
         }
+        let is_listed = |id: &BrokerId| wanted.isr.contains(id) || elr.contains(id);
+        let is_doubtful = |id: &BrokerId| wanted.damaged.contains(id) || wanted.forgotten == Some(*id);
+        let replicas = wanted.replicas.iter().copied();
+        replicas.filter(|id| known.partition.had_all_records(*id) && !is_listed(id) && !is_doubtful(id)).collect()
+    }
+
+    /// Returns whether enough replicas are in sync in the wanted state for the leader to commit records.
+    fn can_commit(&self, known: KnownPartition<'_>, wanted: &Wanted) -> bool {
+        wanted.isr.len() >= wanted.replicas.len().min(self.min_in_sync(known.topic))
+    }
+
+    /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With `leader` the list
+    /// is empty. Unlike in Apache Kafka, a broker that returns with new disks is not listed: the others would truncate their logs to
+    /// its empty one.
+    fn last_known_leader(&self, partition: &Partition, wanted: &Wanted, leader: Option<BrokerId>) -> Vec<BrokerId> {
+        let last = match (leader, partition.last_known_elr()) {
+            _ if !self.has_elr => &[],
+            (Some(_), _) => &[],
+            (None, []) => partition.leader.as_slice(),
+            (None, known) => known,
+        };
+        without(last, wanted.emptied.as_slice())
     }
 
     /// Returns the number of replicas that must be in sync to commit records, if the partition has so many.
-    fn min_in_sync(&self, topic: &Topic) -> usize {
+    pub(super) fn min_in_sync(&self, topic: &Topic) -> usize {
         let number = self.config(topic, MIN_IN_SYNC).and_then(|value| value.trim().parse().ok());
         number.unwrap_or(self.defaults.min_insync_replicas as usize)
     }
@@ -280,10 +345,10 @@ impl<'a> Rules<'a> {
 
 /// The leader that an election has chosen.
 #[derive(Clone, Copy)]
-struct Elected {
-    leader: BrokerId,
+pub(super) struct Elected {
+    pub(super) leader: BrokerId,
     /// `true` if the leader has all committed records.
-    is_clean: bool,
+    pub(super) is_clean: bool,
 }
 
 /// Returns the log directory of a new replica on a broker: the only one that the broker has. A broker with several chooses one itself

@@ -68,6 +68,7 @@ impl Cluster {
             log_dirs: vec![directory(id, 0), directory(id, 1)],
             previous_epoch: if stopped_in_order { self.epoch(id) } else { -1 },
             rack: None,
+            continued_epoch: -1,
             previous_is_gone: true,
             is_other_controller: false,
         })
@@ -100,7 +101,11 @@ impl Cluster {
             8 => reassign(None),
             9 => {
                 let election_type = if bits % 4 == 0 { ElectionType::Unclean } else { ElectionType::Preferred };
-                Intent::ElectLeaders(ElectLeaders { election_type, partitions: Some(vec![Election { topic, index }]) })
+                Intent::ElectLeaders(ElectLeaders {
+                    election_type,
+                    partitions: Some(vec![Election { topic, index }]),
+                    logs: ReplicaLogs::new(),
+                })
             }
             10 if bits % 2 == 0 => {
                 let offline = vec![directory(id, bits / 2 % 2)];

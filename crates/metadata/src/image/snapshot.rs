@@ -58,7 +58,8 @@ fn push_topic(records: &mut Vec<Record>, topic: &Topic) {
     }
 }
 
-fn partition_record(topic: &Topic, index: PartitionIndex, partition: &Partition) -> PartitionRecord {
+/// Returns the record that creates a partition in its present state.
+pub(crate) fn partition_record(topic: &Topic, index: PartitionIndex, partition: &Partition) -> PartitionRecord {
     let unless_empty = |list: &[BrokerId]| (!list.is_empty()).then(|| list.to_vec());
     PartitionRecord {
         partition_id: index,

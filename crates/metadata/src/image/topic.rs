@@ -209,9 +209,15 @@ impl Partition {
         self.rare.as_ref().map_or(&[], |rare| &rare.elr)
     }
 
-    /// Returns the ids of the brokers that were last known to be eligible leaders (KIP-966).
+    /// Returns the ids of the brokers that were eligible leaders until they crashed (KIP-966). Where replicas can't compare their
+    /// logs, the list has the last leader instead, as in Apache Kafka.
     pub fn last_known_elr(&self) -> &[BrokerId] {
         self.rare.as_ref().map_or(&[], |rare| &rare.last_known_elr)
+    }
+
+    /// Returns whether the replica of `broker` has all committed records, unless a crash of the broker has lost some.
+    pub fn had_all_records(&self, broker: BrokerId) -> bool {
+        [&*self.isr, self.elr(), self.last_known_elr()].iter().any(|list| list.contains(&broker))
     }
 
     /// Returns 1 if an unclean election chose the leader, and the leader has not confirmed that it has recovered; otherwise 0.

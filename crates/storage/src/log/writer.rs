@@ -107,6 +107,12 @@ impl Log {
         &self.producers
     }
 
+    /// Returns the leader epochs of which the log has records, ascending, each with the offset of its first record.
+    pub fn epoch_starts(&self) -> impl DoubleEndedIterator<Item = (LeaderEpoch, Offset)> {
+        let starts = self.epochs.starts().iter().map(|start| (start.epoch, start.start_offset));
+        starts.filter(|(_, start)| *start < self.next_offset)
+    }
+
     /// Changes the settings of the log, from the next append on.
     pub fn set_config(&mut self, config: impl Into<Arc<LogConfig>>) {
         self.config = config.into();

@@ -83,6 +83,7 @@ pub(super) fn find(
 /// Ends the log at `gap`, where a power failure took a batch and left later ones. Moves everything behind the gap to the
 /// directory `quarantine`, the newest segment first, so that a crash on the way leaves the gap where it is.
 pub(super) fn cut(opening: OpeningLog<'_>, gap: &Gap) -> io::Result<()> {
+    opening.dir.note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
     let (log, len) = (segment.log()?, segment.file_len()?);
     quarantine::copy(opening, &log, gap.segment, gap.position..len)?;

@@ -54,6 +54,7 @@ pub(super) fn verify(
     if torn_bytes > 0 {
         tracing::warn!(log = %opening.path.display(), segment = base_offset.0, bytes = torn_bytes,
             "a crash interrupted the last write to the log; its bytes were removed");
+        opening.dir.note_cut(opening.path);
         log.set_len(u64::from(size))?;
     }
     opening.sync_data(&log)?;

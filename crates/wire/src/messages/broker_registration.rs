@@ -35,6 +35,10 @@ pub struct BrokerRegistrationRequest<'a> {
     /// The broker epoch before the last stop, if that was clean; otherwise -1.
     #[kafka(versions = 3.., default = -1)]
     pub previous_broker_epoch: i64,
+    /// The broker epoch that all log directories have noted, however the last process stopped; otherwise -1. The field is an
+    /// extension of Ottla, which Apache Kafka skips.
+    #[kafka(versions = 3.., tag = 20000, default = -1)]
+    pub continued_broker_epoch: i64,
 }
 
 /// The result of a broker's registration.

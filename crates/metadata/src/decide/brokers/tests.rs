@@ -16,6 +16,7 @@ fn registration(id: i32, incarnation: u8) -> RegisterBroker {
         log_dirs: vec![uuid(id as u8 + 200)],
         previous_epoch: -1,
         rack: Some("r1".into()),
+        continued_epoch: -1,
         previous_is_gone: false,
         is_other_controller: false,
     }

@@ -58,7 +58,7 @@ fn a_broker_comes_back() {
 /// Requests an election in partition `t-0`. Returns its result, and the partition's state afterwards as text.
 fn asked(image: &Image, election_type: ElectionType) -> (String, String) {
     let election = Election { topic: "t".into(), index: PartitionIndex(0) };
-    let intent = ElectLeaders { election_type, partitions: Some(vec![election]) };
+    let intent = ElectLeaders { election_type, partitions: Some(vec![election]), logs: ReplicaLogs::new() };
     let decision = decide(image, &DEFAULTS, &intent);
     let verdict =
         decision.reply[0].result.as_ref().map_or_else(|refusal| format!("{refusal:?}"), |()| "elected".into());
@@ -91,8 +91,11 @@ fn somebody_asks_for_an_election() {
 fn asked_for_all_partitions_those_that_need_no_election_are_not_told() {
     let mut image = cluster(&[], &[0, 1], &[0, 1], Some(1));
     add_topic(&mut image, "u", uuid(51), &[(&[0], &[0], Some(0))]);
-    let decision =
-        decide(&image, &DEFAULTS, &ElectLeaders { election_type: ElectionType::Preferred, partitions: None });
+    let decision = decide(
+        &image,
+        &DEFAULTS,
+        &ElectLeaders { election_type: ElectionType::Preferred, partitions: None, logs: ReplicaLogs::new() },
+    );
     let told: Vec<&str> = decision.reply.iter().map(|outcome| &*outcome.election.topic).collect();
     assert_eq!((told, decision.records.len()), (vec!["t"], 1));
 }
@@ -102,7 +105,11 @@ fn an_election_nowhere_is_refused() {
     let image = cluster(&[], &[0], &[0], Some(0));
     let nowhere = [("u", 0), ("t", 1), ("t", -1)];
     let elections = nowhere.map(|(topic, index)| Election { topic: topic.into(), index: PartitionIndex(index) });
-    let intent = ElectLeaders { election_type: ElectionType::Preferred, partitions: Some(elections.to_vec()) };
+    let intent = ElectLeaders {
+        election_type: ElectionType::Preferred,
+        partitions: Some(elections.to_vec()),
+        logs: ReplicaLogs::new(),
+    };
     let decision = decide(&image, &DEFAULTS, &intent);
     assert!(decision.reply.iter().all(|outcome| matches!(outcome.result, Err(Refusal::UnknownTopicOrPartition(_)))));
     assert_eq!((decision.reply.len(), decision.records.len()), (3, 0));
@@ -112,7 +119,11 @@ fn an_election_nowhere_is_refused() {
 fn a_refusal_repeats_no_more_of_a_name_than_a_topic_could_have() {
     let image = cluster(&[], &[0], &[0], Some(0));
     let election = Election { topic: "é".repeat(16_000).into(), index: PartitionIndex(0) };
-    let intent = ElectLeaders { election_type: ElectionType::Preferred, partitions: Some(vec![election]) };
+    let intent = ElectLeaders {
+        election_type: ElectionType::Preferred,
+        partitions: Some(vec![election]),
+        logs: ReplicaLogs::new(),
+    };
     let decision = decide(&image, &DEFAULTS, &intent);
     assert_eq!(
         decision.reply[0].result,
@@ -136,7 +147,7 @@ fn a_broker_that_crashed_is_no_eligible_leader_any_more() {
     for (before, expected) in table {
         let mut image = with_elr(&brokers(&[0, 1, 2], &[]));
         add_described(&mut image, &[before]);
-        let records = after_crash(Rules::new(&image, &defaults), &image, BrokerId(0)).collect();
+        let records = after_restart(Rules::new(&image, &defaults), &image, BrokerId(0), Restart::default()).collect();
         assert_eq!(described(&after(&image, records).topic("t").unwrap().partitions[0]), expected, "{before}");
     }
 }

@@ -1,0 +1,26 @@
+//! Describes the log of a replica for the election of a leader.
+
+use metadata::Broker;
+use metadata::decide::{EpochRange, ReplicaLog};
+
+use super::Partition;
+
+impl Partition {
+    /// Describes the log of this replica, which `broker` has; `None` if the log is out of service.
+    pub fn describe_log(&self, broker: &Broker, is_intact: bool) -> Option<ReplicaLog> {
+        // Under the lock, the log belongs to the leader epoch: no copy of an earlier epoch is appended after its end.
+        let described = self.log.with(|log| ReplicaLog {
+            broker: broker.id,
+            broker_epoch: broker.epoch,
+            leader_epoch: self.leader_epoch(),
+            start: self.log_start_offset(),
+            end: self.reader.end().offset,
+            high_watermark: self.high_watermark().offset,
+            epochs: (log.epoch_starts().rev().take(ReplicaLog::EPOCHS_MAX))
+                .map(|(epoch, start)| EpochRange { epoch, start })
+                .collect(),
+            is_intact,
+        });
+        described.ok()
+    }
+}

@@ -1,0 +1,66 @@
+//! Remembers the logs that brokers have reported for partitions without a leader, until an election has used them.
+//!
+//! The reports are soft state. A broker repeats its report while the partition has no leader, so a new active controller soon has them.
+
+use metadata::decide::{ReplicaLog, ReplicaLogs};
+use metadata::{Image, Intent, LogEnd};
+use record::{BrokerId, PartitionIndex, TopicId};
+
+/// The latest report of each replica, for the partitions without a leader.
+#[derive(Debug, Default)]
+pub struct ReportedLogs {
+    logs: ReplicaLogs,
+    /// The end of the metadata log when outdated reports were removed last.
+    pruned_at: LogEnd,
+}
+
+impl ReportedLogs {
+    /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings. `is_alive` returns
+    /// whether a broker sends heartbeats.
+    pub fn complete(&mut self, intent: &mut Intent, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {
+        match intent {
+            Intent::RecoverPartitions(recovery) => {
+                self.prune(image);
+                let reported = std::mem::take(&mut recovery.logs);
+                for (key, logs) in reported {
+                    logs.into_iter().filter(|log| is_awaited(image, key, log)).for_each(|log| self.put(key, log));
+                    recovery.logs.extend(self.logs.get(&key).map(|known| (key, known.clone())));
+                }
+                let fenced = image.brokers().filter(|broker| broker.fenced).map(|broker| broker.id);
+                recovery.starting = fenced.filter(|id| is_alive(*id)).collect();
+            }
+            Intent::ElectLeaders(elections) => {
+                self.prune(image);
+                elections.logs.clone_from(&self.logs);
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the reports that `image` has outdated.
+    pub fn prune(&mut self, image: &Image) {
+        if std::mem::replace(&mut self.pruned_at, image.end()) != image.end() {
+            self.logs.retain(|key, logs| {
+                logs.retain(|log| is_awaited(image, *key, log));
+                !logs.is_empty()
+            });
+        }
+    }
+
+    fn put(&mut self, key: (TopicId, PartitionIndex), log: ReplicaLog) {
+        let known = self.logs.entry(key).or_default();
+        known.retain(|other| other.broker != log.broker);
+        known.push(log);
+    }
+}
+
+/// Returns whether `log` is that of a present replica of a partition that has no leader.
+fn is_awaited(image: &Image, (topic, index): (TopicId, PartitionIndex), log: &ReplicaLog) -> bool {
+    let partition = image.topic_by_id(topic).and_then(|topic| topic.partition(index));
+    image.broker(log.broker).is_some_and(|broker| broker.epoch == log.broker_epoch)
+        && partition.is_some_and(|partition| {
+            partition.leader.is_none()
+                && partition.leader_epoch == log.leader_epoch
+                && partition.replicas.contains(&log.broker)
+        })
+}

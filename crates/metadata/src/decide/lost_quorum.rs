@@ -1,0 +1,51 @@
+//! Corrects the cluster metadata of a controller that continues alone, and may have missed decisions of the lost ones.
+
+use record::{BrokerId, LeaderEpoch, ProducerId};
+
+use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, partitions};
+use crate::image::partition_record;
+use crate::records::{PartitionRecord, ProducerIdsRecord};
+use crate::{Image, Partition, Record};
+
+/// The step by which the epochs of each partition rise. It is far more than the elections that a controller can have missed, and an
+/// epoch has room for 2,000 such steps.
+const EPOCH_STEP: i32 = 1_000_000;
+/// The number of producer ids that are skipped: a million blocks.
+const PRODUCER_ID_STEP: i64 = 1_000_000_000;
+
+/// Returns the records with which a controller must begin to decide alone, after the majority of the quorum was lost.
+///
+/// Logs may have leader epochs and producer ids that `image` doesn't know, so both skip ahead. Replicas that `image` has in sync may
+/// have fallen behind since, so leaders are elected by comparing the logs.
+pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
+    let defaults = ReplicaDefaults::default();
+    let rules = Rules::new(image, &defaults);
+    let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
+    let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };
+    partitions(image).map(|known| corrected(&rules, known).into()).chain([producer_ids.into()]).collect()
+}
+
+fn corrected(rules: &Rules<'_>, known: KnownPartition<'_>) -> PartitionRecord {
+    let partition = known.partition;
+    let mut record = PartitionRecord {
+        leader_epoch: LeaderEpoch(partition.leader_epoch.0.saturating_add(EPOCH_STEP)),
+        partition_epoch: partition.partition_epoch.saturating_add(EPOCH_STEP),
+        ..partition_record(known.topic, known.index, partition)
+    };
+    if !rules.compares_logs(&partition.replicas) {
+        return record;
+    }
+    record.leader = BrokerId::NONE;
+    if rules.has_elr() {
+        let complete = partition.replicas.iter().copied().filter(|id| partition.had_all_records(*id));
+        (record.isr, record.eligible_leader_replicas) = (Vec::new(), None);
+        record.last_known_elr = Some(complete.collect());
+    }
+    record
+}
+
+/// Returns whether decisions on `partition` may have been lost with a quorum. A broker may then have a replica that the metadata
+/// don't know.
+pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
+    partition.leader_epoch.0 >= EPOCH_STEP
+}

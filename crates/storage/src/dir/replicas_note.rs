@@ -1,0 +1,131 @@
+//! The file `.ottla-replicas`, by which a broker can vouch for its replicas after a crash.
+//!
+//! ```text
+//! 0
+//! epoch 17                   the broker's registration; -1 if it can't vouch for its logs
+//! synced all                 `all` or `none`: the topics whose records count only when they are on disk
+//! Hw6AHDWfSUOb3lS0JqL5Rg     the ids of the topics that are exceptions from the line above
+//! ```
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::io;
+use std::path::Path;
+
+use host::Disk;
+use record::TopicId;
+
+use crate::files;
+
+const NAME: &str = ".ottla-replicas";
+
+/// What a broker with replicas notes in a log directory for its next process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplicasNote {
+    /// The epoch of the broker's registration; -1 if a log may lack records that the cluster metadata rely on.
+    pub broker_epoch: i64,
+    /// The topics of which a power failure takes no committed record.
+    pub synced: SyncedTopics,
+}
+
+/// The topics with `flush.messages=1`. They are stored as a default with exceptions, so that most new topics change nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SyncedTopics {
+    /// `true` if the set has all topics but `exceptions`, `false` if it has only those.
+    pub by_default: bool,
+    /// The ids of the topics to which the default does not apply.
+    pub exceptions: BTreeSet<TopicId>,
+}
+
+impl SyncedTopics {
+    /// Returns whether the topic with this id has `flush.messages=1`.
+    pub fn contains(&self, topic: TopicId) -> bool {
+        self.by_default != self.exceptions.contains(&topic)
+    }
+
+    /// Returns the topics that are in both sets.
+    #[must_use]
+    pub fn intersection(&self, other: &SyncedTopics) -> SyncedTopics {
+        let by_default = self.by_default && other.by_default;
+        let is_exception = |topic: &TopicId| (self.contains(*topic) && other.contains(*topic)) != by_default;
+        let exceptions = self.exceptions.union(&other.exceptions).copied().filter(is_exception).collect();
+        SyncedTopics { by_default, exceptions }
+    }
+}
+
+impl ReplicasNote {
+    /// The note that vouches for no log.
+    pub const VOID: ReplicasNote =
+        ReplicasNote { broker_epoch: -1, synced: SyncedTopics { by_default: false, exceptions: BTreeSet::new() } };
+
+    /// Reads the note in the log directory `dir`; `None` if there is none. A damaged one vouches for nothing.
+    pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicasNote>> {
+        let bytes = files::read_if_there(disk, &dir.join(NAME))?;
+        Ok(bytes.map(|bytes| ReplicasNote::decode(&bytes).unwrap_or(ReplicasNote::VOID)))
+    }
+
+    /// Replaces the note in the log directory `dir`, durably.
+    pub(super) fn write(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        disk.write_atomic(&dir.join(NAME), self.encode().as_bytes())
+    }
+
+    /// Empties the note in the log directory `dir`, which needs no free space. It then vouches for nothing.
+    pub(super) fn clear(disk: &Disk, dir: &Path) -> io::Result<()> {
+        match disk.open(&dir.join(NAME), host::Open::ReadWrite) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            file => file.and_then(|file| file.set_len(0).and_then(|()| file.sync_data())),
+        }
+    }
+
+    fn encode(&self) -> String {
+        let synced = if self.synced.by_default { "all" } else { "none" };
+        let mut text = format!("0\nepoch {}\nsynced {synced}\n", self.broker_epoch);
+        for topic in &self.synced.exceptions {
+            writeln!(text, "{topic}").expect("a string takes any text");
+        }
+        text
+    }
+
+    fn decode(bytes: &[u8]) -> Option<ReplicasNote> {
+        let mut lines = std::str::from_utf8(bytes).ok()?.strip_prefix("0\n")?.strip_suffix('\n')?.lines();
+        let broker_epoch = lines.next()?.strip_prefix("epoch ")?.parse().ok()?;
+        let by_default = match lines.next()? {
+            "synced all" => true,
+            "synced none" => false,
+            _ => return None,
+        };
+        let exceptions = lines.map(|line| line.parse().ok()).collect::<Option<_>>()?;
+        Some(ReplicasNote { broker_epoch, synced: SyncedTopics { by_default, exceptions } })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use record::Uuid;
+
+    use super::*;
+
+    fn topics(by_default: bool, exceptions: &[u8]) -> SyncedTopics {
+        SyncedTopics { by_default, exceptions: exceptions.iter().map(|id| Uuid([*id; 16])).collect() }
+    }
+
+    #[test]
+    fn a_note_is_read_as_it_was_written_and_a_damaged_one_is_not() {
+        let note = ReplicasNote { broker_epoch: 17, synced: topics(true, &[1, 2]) };
+        let text = note.encode();
+        assert_eq!(ReplicasNote::decode(text.as_bytes()), Some(note));
+        for damaged in ["", &text[..text.len() - 3], &text.replace("all", "al"), &text.replace("17", "x")] {
+            assert_eq!(ReplicasNote::decode(damaged.as_bytes()), None, "{damaged}");
+        }
+    }
+
+    #[test]
+    fn an_intersection_has_the_topics_of_both_sets() {
+        let sets = [topics(true, &[]), topics(true, &[1, 2]), topics(false, &[2, 3]), topics(false, &[])];
+        for (one, other) in sets.iter().flat_map(|one| sets.iter().map(move |other| (one, other))) {
+            for topic in (1..=4).map(|id| Uuid([id; 16])) {
+                assert_eq!(one.intersection(other).contains(topic), one.contains(topic) && other.contains(topic));
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! ReportLogs: describes a broker's logs of partitions without a leader to the active controller, which elects the best replica. The API
+//! is an extension of Ottla. ApiVersions does not list it, and a broker sends it only to a controller that announces it.
+
+use record::Uuid;
+
+use crate::{Array, ErrorCode, Message};
+
+/// A broker's description of its logs of partitions that have no leader.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20007, versions = 0..=0, flexible = 0..)]
+pub struct ReportLogsRequest<'a> {
+    /// The id of the broker that has the logs.
+    pub broker_id: i32,
+    /// The epoch of the broker's registration.
+    pub broker_epoch: i64,
+    /// The logs, one for each partition.
+    pub logs: Array<'a, ReportedLog<'a>>,
+}
+
+/// The log of one replica.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct ReportedLog<'a> {
+    /// The id of the topic.
+    pub topic_id: Uuid,
+    /// The index of the partition in its topic.
+    pub partition_index: i32,
+    /// The leader epoch in which the partition has no leader.
+    pub leader_epoch: i32,
+    /// The log start offset.
+    pub log_start_offset: i64,
+    /// The log end offset.
+    pub log_end_offset: i64,
+    /// The high watermark as the replica knows it.
+    pub high_watermark: i64,
+    /// The latest leader epochs of the records, the latest first.
+    pub epochs: Array<'a, ReportedEpoch>,
+    /// `true` if the broker knows of no loss of records since the replica was in sync.
+    pub is_intact: bool,
+}
+
+/// The beginning of a leader epoch in a log.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct ReportedEpoch {
+    /// The leader epoch.
+    pub epoch: i32,
+    /// The offset of the epoch's first record that the log has.
+    pub start_offset: i64,
+}
+
+/// The confirmation of a [`ReportLogsRequest`]. The broker learns of elections from the cluster metadata.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20007, versions = 0..=0, flexible = 0..)]
+pub struct ReportLogsResponse {
+    /// The reason why the controller did not take the report; `NONE` means success.
+    pub error_code: ErrorCode,
+}
