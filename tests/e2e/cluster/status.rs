@@ -98,6 +98,37 @@ fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {
 }
 
 #[test]
+fn the_description_of_a_topic_warns_without_a_quorum() {
+    let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
+    let topic = nodes.create("described", &["--partitions", "3"]);
+    assert!(nodes.node_mut(3).stop().success());
+    assert!(nodes.node_mut(2).stop().success());
+    until_metric(nodes.node(1), "ottla_quorum_has_leader", |value| value == 0.0);
+    let (_, said) = ended(nodes.node(1), &["topic", "describe", &topic]);
+    assert!(said.contains("node 1 has had no contact with an active controller"), "{said}");
+}
+
+/// A killed node without a broker changes no metadata, so its copy stays complete.
+#[test]
+fn a_dead_controller_is_down_and_not_caught_up() {
+    let Some(mut nodes) = Nodes::start(2) else { return };
+    let controller =
+        ["process.roles=controller", "controller.listener.names=CONTROLLER", "listeners=CONTROLLER://127.0.0.1:0"];
+    let mut options: Vec<&str> = controller.iter().flat_map(|setting| ["--set", setting]).collect();
+    options.extend(["--join", nodes.node(1).bootstrap()]);
+    nodes.add(Broker::own(&options).unwrap());
+    until_check_passes(nodes.node(1));
+    let (code, said) = ended(nodes.node(1), &["cluster", "remove", "3"]);
+    assert!(code == Some(1) && said.contains("node 3 is running"), "{said}");
+    nodes.node_mut(3).kill();
+    until(nodes.node(1), &["cluster"], |cluster| cluster["down"][0]["id"] == 3);
+    let quorum = shown(nodes.node(1), &["cluster", "quorum"]);
+    let replicas = || quorum["replicas"].as_array().unwrap().iter();
+    let caught_up = |id: &Value| replicas().find(|one| one["id"] == *id).unwrap()["caught_up"].as_i64().unwrap_or(0);
+    assert!(caught_up(&json!(3)) < caught_up(&quorum["leader"]), "{quorum}");
+}
+
+#[test]
 fn a_refused_drain_changes_nothing_and_a_cordoned_node_gets_its_replicas_back_on_a_new_disk() {
     let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
     let topic = nodes.create("kept", &["--partitions", "2"]);

@@ -28,7 +28,12 @@ pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut 
     }
     let state = Arc::clone(&call.node.quorum.borrow());
     let (status, now) = (&state.status, call.node.clock.now_ms());
-    let replicas = |replicas: &[Replica]| replicas.iter().map(|one| replica(status, one, now)).collect();
+    let heard = |node| match node == call.node.config.node_id {
+        true => Some(now),
+        false => call.node.peers.silence_of(node, call.node.clock.monotonic()).map(|ago| now - ago.as_millis() as i64),
+    };
+    let replicas =
+        |replicas: &[Replica]| replicas.iter().map(|one| replica(status, one, heard(one.member.node))).collect();
     let partition = PartitionData {
         error_message: NO_ERROR,
         leader_id: status.leader.unwrap_or_default().0,
@@ -49,16 +54,17 @@ pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut 
     Handled::Done
 }
 
-fn replica(status: &Status, replica: &Replica, now: i64) -> ReplicaState {
+/// Returns the state of a replica. `heard` is the time of its latest message, in milliseconds since the Unix epoch: a
+/// dead node has all records for as long as nothing changes.
+fn replica(status: &Status, replica: &Replica, heard: Option<i64>) -> ReplicaState {
     let is_current = status.leader == Some(replica.member.node)
         || replica.log_end.is_some_and(|log_end| log_end >= status.high_watermark);
-    let seen = if is_current { now } else { -1 };
     ReplicaState {
         replica_id: replica.member.node.0,
         replica_directory_id: replica.member.directory,
         log_end_offset: replica.log_end.map_or(-1, |log_end| log_end.0),
-        last_fetch_timestamp: seen,
-        last_caught_up_timestamp: seen,
+        last_fetch_timestamp: heard.unwrap_or(-1),
+        last_caught_up_timestamp: heard.filter(|_| is_current).unwrap_or(-1),
     }
 }
 

@@ -18,7 +18,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// The times at which messages of the quorum arrived, on the monotonic clock, which begins with the process.
 #[derive(Debug, Default)]
 pub(super) struct Contact {
-    /// The time of the latest message of each voter.
+    /// The time of the latest message of each member of the quorum.
     heard: HashMap<BrokerId, Duration>,
     /// The latest time at which this node knew of a leader with a majority; `None` if it never did.
     confirmed: Option<Duration>,
@@ -49,6 +49,11 @@ impl Peers {
         self.contact().confirmed = Some(now);
     }
 
+    /// Returns the time since the latest message of the controller on node `from`; `None` if none has arrived.
+    pub fn silence_of(&self, from: BrokerId, now: Duration) -> Option<Duration> {
+        self.contact().heard.get(&from).map(|heard| now.saturating_sub(*heard))
+    }
+
     /// Returns the state of the quorum at the time `now` of the monotonic clock.
     pub fn quorum_health(&self, now: Duration) -> QuorumHealth {
         let state = Arc::clone(&self.0.quorum.borrow());
@@ -65,7 +70,7 @@ impl Peers {
 
 impl Contact {
     fn note(&mut self, state: &QuorumState, own: BrokerId, from: BrokerId, now: Duration) {
-        if voters(state).any(|voter| voter == from) {
+        if state.status.voters.iter().chain(&state.status.learners).any(|one| one.member.node == from) {
             self.heard.insert(from, now);
         }
         let confirmed = match state.status.leader {

@@ -1,6 +1,7 @@
 //! `ottla topic describe`: shows the partitions of topics with their replicas, offsets and configs.
 
 use std::collections::HashMap;
+use std::io::{self, Write};
 
 use client::{
     Admin, BrokerId, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic, TopicConfig,
@@ -12,7 +13,7 @@ use super::{cache, compaction};
 use crate::behind::Behind;
 use crate::failure::Failure;
 use crate::output::{Output, table};
-use crate::text::{or_dash, plural};
+use crate::text::{duration, or_dash, plural};
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -53,11 +54,13 @@ struct Partitions {
 /// Shows the topics that the user has named, or all.
 pub async fn run(args: &Describe, admin: &Admin, output: Output) -> Result<(), Failure> {
     let (topics, missing) = chosen(&args.names, admin).await?;
+    let is_replicated = topics.iter().flat_map(|topic| &topic.partitions).any(|one| one.replicas.len() > 1);
+    let has_controller = !is_replicated || check_controller(admin).await;
     let configs = configs(&topics, admin).await?;
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
     let is_compacted = |topic: &Topic| Configs { known: known(topic), shown: false }.is_compacted();
-    let partitions = Partitions::load(&topics, is_compacted, admin).await?;
+    let partitions = Partitions::load(&topics, is_compacted, has_controller, admin).await?;
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
         let configs = configs.get(&topic.name).map_or(Ok(&[][..]), |configs| configs.as_deref().map_err(Clone::clone));
@@ -70,6 +73,20 @@ pub async fn run(args: &Describe, admin: &Admin, output: Output) -> Result<(), F
         if output.json { output.line("", &described.json())? } else { described.print(output)? }
     }
     Failure::of_all(missing)
+}
+
+/// Warns and returns `false` if a node says that it has no contact with an active controller.
+async fn check_controller(admin: &Admin) -> bool {
+    let status = admin.describe_node().await.ok().and_then(|described| described.status);
+    let Some(status) = status.filter(|status| status.active_controller.is_none()) else { return true };
+    let (node, age) = (status.node, duration(status.metadata_age));
+    // A closed stderr must not end the command.
+    let _ = writeln!(
+        io::stderr(),
+        "warning: node {node} has had no contact with an active controller for {age}, so leaders and replicas in sync \
+         may be outdated: see `ottla cluster`"
+    );
+    false
 }
 
 /// Returns the topics with these names, and failures for those that are missing; without a name all topics that are not internal.
@@ -127,6 +144,7 @@ impl Partitions {
     async fn load(
         topics: &[Topic],
         is_compacted: impl Fn(&Topic) -> bool,
+        has_controller: bool,
         admin: &Admin,
     ) -> Result<Partitions, Failure> {
         let named = |topic: &Topic, partition: &Partition| topic_partition(topic, partition);
@@ -149,7 +167,7 @@ impl Partitions {
         let of_leaders =
             replicas.into_iter().filter(|((partition, broker), _)| leader_of.get(partition) == Some(broker));
         partitions.leaders = of_leaders.map(|((partition, _), replica)| (partition, replica)).collect();
-        if !told.iter().any(|(_, partition)| is_copied(partition)) {
+        if !has_controller || !told.iter().any(|(_, partition)| is_copied(partition)) {
             return Ok(partitions);
         }
         // Brokers of other kinds may lack this request.
