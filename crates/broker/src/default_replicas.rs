@@ -45,7 +45,7 @@ pub fn decided_elsewhere(mut creation: CreateTopics, config: &Config) -> CreateT
 
 /// Returns whether nobody has chosen the `min.insync.replicas` that topics without an own value get. The value 1 in the
 /// metadata is no choice, because the controller stores one when the second broker joins.
-fn chooses_min_in_sync(config: &Config, image: &Image) -> bool {
+pub fn chooses_min_in_sync(config: &Config, image: &Image) -> bool {
     let at_startup = config.topic_defaults.min_insync_replicas;
     let is_one = |value: &str| value.trim().parse() == Ok(1);
     let for_all = image.default_broker_configs().value(MIN_IN_SYNC).map_or(at_startup == 1, is_one);

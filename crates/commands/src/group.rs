@@ -107,8 +107,13 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
     let groups = args.groups.join(", ");
     let question = format!("delete {} and all offsets ({groups})?", plural(args.groups.len() as u64, "group"));
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
-    if groups.len() > 1 {
-        check_deletable(&groups, admin).await?;
+    if groups.len() > 1
+        && let Err(failure) = check_deletable(&groups, admin).await
+    {
+        for group in groups.iter().filter(|_| output.json) {
+            output.line("", &json!({"group": group, "deleted": false}))?;
+        }
+        return Err(failure);
     }
     confirm(args.yes, &question, "nothing was deleted")?;
     let mut failed = Vec::new();
@@ -127,7 +132,8 @@ async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), Failure> 
     let refusal = |(group, described): (String, Result<GroupDescription, Refusal>)| match described {
         Ok(described) if described.members.is_empty() => None,
         Ok(_) => Some(Refusal { subject: format!("group `{group}`"), code: ErrorCode::NON_EMPTY_GROUP, message: None }),
-        Err(refusal) => Some(refusal),
+        // The message of the broker only repeats the name.
+        Err(refusal) => Some(Refusal { message: None, ..refusal }),
     };
     Failure::of_all(admin.describe_groups(groups).await?.into_iter().filter_map(refusal).map(Failure::from))
 }

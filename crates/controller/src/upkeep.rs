@@ -1,5 +1,7 @@
 //! The changes that the active controller makes by itself, to keep partitions available and their leaders balanced.
 
+mod min_in_sync;
+
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,6 +30,8 @@ pub struct UpkeepOptions {
     pub suspects_silent: bool,
     /// The topics that get more replicas as brokers join, each with the number of replicas that its partitions shall have.
     pub raised: Vec<(Arc<str>, usize)>,
+    /// `true` if the settings of the node let these topics get `min.insync.replicas=2` with their third replica.
+    pub chooses_min_in_sync: bool,
 }
 
 /// The changes that the active controller makes by itself.
@@ -94,6 +98,8 @@ impl Upkeep {
         if is_new {
             self.seen = Some(image.end());
             self.due.push_back(balance(Imbalance::NoLeader));
+            let raised = self.options.raised.iter().filter(|_| self.options.chooses_min_in_sync);
+            self.due.extend(raised.filter_map(|(topic, factor)| min_in_sync::before_raise(image, topic, *factor)));
             let raise = |(topic, factor): &(Arc<str>, usize)| {
                 Intent::RaiseReplication(RaiseReplication {
                     topic: Arc::clone(topic),

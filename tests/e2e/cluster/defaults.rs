@@ -68,6 +68,7 @@ fn internal_topics_grow_with_the_cluster_and_others_stay_as_they_are() {
     let (second, third) = (Broker::own(&join).unwrap(), Broker::own(&join).unwrap());
     for topic in internal {
         until_replicas(&first, topic, 3);
+        assert_eq!(own_min_in_sync(&first, topic), json!("2"), "{topic}");
     }
     until_replicas(&second, "early", 1);
     assert_eq!(own_min_in_sync(&third, "early"), Value::Null);

@@ -16,6 +16,7 @@ use super::beginning::{Beginning, open_quorum};
 use super::directories::Directories;
 use super::error::StartError;
 use super::identity;
+use crate::default_replicas;
 use crate::internal_topics::InternalTopic;
 use crate::peers::ClusterError;
 
@@ -101,6 +102,7 @@ fn controller_options(config: &Config) -> controller::Options {
             returns_leaders: replication.balances_leaders && replication.returns_leaders,
             suspects_silent: config.cluster.times.suspects_silent,
             raised: InternalTopic::all(config).map(raised).into(),
+            chooses_min_in_sync: default_replicas::chooses_min_in_sync(config, &Image::default()),
         },
     }
 }
