@@ -11,6 +11,7 @@ mod faults;
 mod full;
 mod groups;
 pub mod history;
+mod liveness;
 pub mod load;
 mod machines;
 mod moves;
