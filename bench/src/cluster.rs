@@ -5,9 +5,11 @@ mod acknowledging;
 mod catching_up;
 mod changes;
 mod costs;
+mod failover;
 mod nodes;
 mod outages;
 mod results;
+mod saturation;
 
 use std::path::{Path, PathBuf};
 
@@ -36,6 +38,9 @@ pub enum Measurement {
     Kill,
     /// The time without writes after `kill -9` of a leader, with a session of one second.
     KillShort,
+    /// With default settings: the time until all partitions take writes after a node died or fell silent, the return of its leaderships,
+    /// and the nodes that are fenced while partitions are created on saturated cores.
+    Failover,
     /// The time in which a node copies the records that it missed, and the latency of other records meanwhile.
     CatchUp,
     /// The time from the start of a node until it is in service.
@@ -54,6 +59,10 @@ pub struct Options {
     pub rounds: usize,
     /// The number of times that a node is killed or stopped in each measurement of failures.
     pub faults: usize,
+    /// The number of times that the measurement `failover` kills each kind of node of Apache Kafka.
+    pub kafka_faults: usize,
+    /// The number of partitions that the measurement `failover` creates on saturated cores.
+    pub partitions: usize,
     /// The size in GB of the records that a node copies after it was away.
     pub missed_gb: u64,
     /// The directory of an unpacked Apache Kafka, which is measured too; `None` to measure only Ottla.
@@ -75,7 +84,14 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
             results.add(kafka.is_some(), figures);
             outputs.keep(&results.report())
         };
-        with_defaults(setup, kafka, options, &mut keep)?;
+        if options.only != [Measurement::Failover] {
+            with_defaults(setup, kafka, options, &mut keep)?;
+        }
+        if options.has(Measurement::Failover) {
+            let mut nodes = Nodes::start(setup, kafka, &[])?;
+            failover::measure(&mut nodes, kafka.map_or(options.faults, |_| options.kafka_faults), &mut keep)?;
+            keep(saturation::measure(&nodes, options.partitions)?)?;
+        }
         if options.has(Measurement::KillShort) {
             let mut nodes = Nodes::start(setup, kafka, &SHORT_SESSION)?;
             keep(outages::measure(&mut nodes, Fault::Kill, "kill -9, session of 1 s", options.faults)?)?;
@@ -105,7 +121,7 @@ fn with_defaults(
         keep(outages::measure(&mut nodes, Fault::Stop, "stop in order", options.faults)?)?;
     }
     if options.has(Measurement::Kill) {
-        keep(outages::measure(&mut nodes, Fault::Kill, "kill -9, session of 9 s", options.faults)?)?;
+        keep(outages::measure(&mut nodes, Fault::Kill, "kill -9, default session", options.faults)?)?;
     }
     if options.has(Measurement::CatchUp) {
         keep(catching_up::measure(&mut nodes, options.missed_gb)?)?;

@@ -254,9 +254,15 @@ enum Program {
         #[arg(long, default_value_t = 4)]
         rounds: usize,
         /// The number of times that a node is killed or stopped. Each time ends the leadership of ten partitions. Every second time, the
-        /// node has the active controller.
+        /// node has the active controller. `failover` kills a node with the active controller this often, and one without.
         #[arg(long, default_value_t = 20)]
         faults: usize,
+        /// The number that replaces `--faults` in `failover` for Apache Kafka, which needs 20 s for each kill and restart.
+        #[arg(long, default_value_t = 2)]
+        kafka_faults: usize,
+        /// The number of partitions that `failover` creates on saturated cores.
+        #[arg(long, default_value_t = 50_000)]
+        partitions: usize,
         /// The size in GB of the records that a node copies after it was away.
         #[arg(long, default_value_t = 10)]
         missed_gb: u64,
@@ -339,8 +345,9 @@ fn main() -> Result<()> {
         Program::Security { rounds, with_kafka } => {
             security::run(&setup, &security::Options { rounds, kafka: with_kafka }, &outputs)?
         }
-        Program::Cluster { only, rounds, faults, missed_gb, with_kafka } => {
-            let options = cluster::Options { only, rounds, faults, missed_gb, kafka: with_kafka };
+        Program::Cluster { only, rounds, faults, kafka_faults, partitions, missed_gb, with_kafka } => {
+            let options =
+                cluster::Options { only, rounds, faults, kafka_faults, partitions, missed_gb, kafka: with_kafka };
             cluster::run(&setup, &options, &outputs)?
         }
         Program::Strangers { slow, hasty_per_second, seconds } => {

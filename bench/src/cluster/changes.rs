@@ -88,7 +88,7 @@ pub fn partitions(nodes: &Nodes) -> Result<Figures> {
 }
 
 /// Creates a topic with one replica of each partition. Returns whether it exists now; the node at `address` may have no controller yet.
-fn create(address: &str, topic: &str, partitions: i32) -> Result<bool> {
+pub fn create(address: &str, topic: &str, partitions: i32) -> Result<bool> {
     let creatable = CreatableTopic::default()
         .with_name(topic_name(topic))
         .with_num_partitions(partitions)

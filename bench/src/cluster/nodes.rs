@@ -1,5 +1,6 @@
 //! Three nodes of one cluster, and topics whose leaders are known in advance.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -125,6 +126,22 @@ impl Nodes {
         })
     }
 
+    /// Waits until all nodes know the same leaders of a topic. One that was away may still know those from before.
+    pub fn until_agreed(&self, topic: &str) -> Result<()> {
+        let leaders = |node: &Broker| {
+            let partitions = partitions(node.bootstrap(), topic)?;
+            let leader = |one: &MetadataResponsePartition| (one.partition_index, one.leader_epoch, one.isr_nodes.len());
+            Ok(partitions.iter().map(leader).collect::<BTreeSet<_>>())
+        };
+        self.until("all nodes agree", || Ok(self.0.iter().map(leaders).collect::<Result<BTreeSet<_>>>()?.len() == 1))
+    }
+
+    /// Returns the epoch of the quorum, which rises with each election of a controller.
+    pub fn quorum_epoch(&self) -> Result<i32> {
+        self.controller()?;
+        Ok(self.quorum()?.leader_epoch)
+    }
+
     /// Returns the id of the node that has the active controller.
     pub fn controller(&self) -> Result<i32> {
         self.until("an active controller", || Ok(self.quorum()?.leader_id.0 > 0))?;
@@ -135,7 +152,8 @@ impl Nodes {
         let partition = PartitionData::default().with_partition_index(0);
         let topic = TopicData::default().with_topic_name(topic_name("__cluster_metadata"));
         let request = DescribeQuorumRequest::default().with_topics(vec![topic.with_partitions(vec![partition])]);
-        let mut response = Connection::to(self.0[0].bootstrap()).call(0, &request);
+        let mut response =
+            Connection::try_to(self.0[0].bootstrap())?.try_call(0, &request).context("the node has ended")?;
         let partition = response.topics.pop().and_then(|mut topic| topic.partitions.pop());
         partition.context("the response describes no quorum")
     }
@@ -151,9 +169,9 @@ impl Nodes {
 }
 
 /// Returns the number of partitions that the node `id` leads; `None` if it doesn't answer requests for one of them yet.
-fn usable_at(address: &str, id: i32) -> Option<usize> {
-    let mut connection = Connection::to(address);
-    let known = connection.call(12, &MetadataRequest::default().with_topics(None)).topics;
+pub fn usable_at(address: &str, id: i32) -> Option<usize> {
+    let mut connection = Connection::try_to(address).ok()?;
+    let known = connection.try_call(12, &MetadataRequest::default().with_topics(None))?.topics;
     let led = known.iter().map(|topic| {
         let led = topic.partitions.iter().filter(|partition| partition.leader_id.0 == id);
         let listed =
@@ -161,13 +179,13 @@ fn usable_at(address: &str, id: i32) -> Option<usize> {
         ListOffsetsTopic::default().with_name(topic.name.clone().unwrap_or_default()).with_partitions(listed.collect())
     });
     let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(led.collect());
-    let listed = connection.call(7, &request).topics;
+    let listed = connection.try_call(7, &request)?.topics;
     let mut partitions = listed.iter().flat_map(|topic| &topic.partitions);
     partitions.all(|partition| partition.error_code == 0).then(|| listed.iter().map(|t| t.partitions.len()).sum())
 }
 
 /// Returns the partitions of a topic, as the node at `address` knows them.
-fn partitions(address: &str, topic: &str) -> Result<Vec<MetadataResponsePartition>> {
+pub fn partitions(address: &str, topic: &str) -> Result<Vec<MetadataResponsePartition>> {
     let named = MetadataRequestTopic::default().with_name(Some(topic_name(topic)));
     let request = MetadataRequest::default().with_topics(Some(vec![named])).with_allow_auto_topic_creation(false);
     let mut response = Connection::try_to(address)?.try_call(12, &request).context("the node has ended")?;

@@ -20,7 +20,7 @@ const PARTITIONS: i32 = 10;
 /// The time between two writes to a partition.
 const PACE: Duration = Duration::from_millis(5);
 /// The time after which a writer tries again. Clients wait for 100 ms by default, which would hide the difference of servers.
-const RETRY: Duration = Duration::from_millis(5);
+pub const RETRY: Duration = Duration::from_millis(5);
 
 /// The way in which a node ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,7 +42,7 @@ impl Fault {
 }
 
 /// A write that was acknowledged in the end.
-struct Write {
+pub struct Write {
     partition: i32,
     begun: Instant,
     /// The time from the first attempt until the acknowledgement.
@@ -115,7 +115,7 @@ fn collect(writes: &Receiver<Write>, since: Instant) -> Result<Vec<Write>> {
 }
 
 /// Writes records to one partition until `is_over`, one after the other, and repeats those that fail.
-fn write(addresses: &[String], topic: &str, partition: i32, is_over: &AtomicBool, writes: &Sender<Write>) {
+pub fn write(addresses: &[String], topic: &str, partition: i32, is_over: &AtomicBool, writes: &Sender<Write>) {
     let records = batch(&random(100), 100);
     let mut leader = None;
     while !is_over.load(Relaxed) {
@@ -136,7 +136,7 @@ fn write(addresses: &[String], topic: &str, partition: i32, is_over: &AtomicBool
 
 /// Writes one record over the connection `leader`, which is opened if there is none. Returns the error of the response, or `None` if
 /// there was no response.
-fn attempt(
+pub fn attempt(
     addresses: &[String],
     topic: &str,
     partition: i32,
