@@ -48,7 +48,7 @@ use alterations::AlterationQueue;
 use cleaning_state::CleaningState;
 pub use errors::{DeleteRecordsError, PartitionAppendError, PartitionEndError, RetentionError};
 use flushing::{FlushQueue, FlushState};
-pub use following::{CopyError, FetchFrom, LeaderBounds, Truncated};
+pub use following::{CopyError, FetchFrom, LeaderBounds, Removed, Truncated};
 pub use guarded_log::Retired;
 use guarded_log::{GuardedLog, LogState};
 use leadership::SharedLeadership;

@@ -5,6 +5,8 @@ use std::time::Duration;
 use record::{BrokerId, Offset};
 use storage::LogPosition;
 
+use crate::gaps::DELETIONS_WAIT;
+
 /// A follower's fetch, after the leader has read its log for the response. It acknowledges all records before its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerFetch {
@@ -84,6 +86,11 @@ pub(crate) struct Follower {
     /// `true` if the follower's latest fetch had more records than the one before, and is not older than
     /// `replica.lag.time.max.ms`.
     is_advancing: bool,
+    /// The time of the latest fetch that got on, while the follower was out of sync and lacked committed
+    /// records; `None` if that is longer ago than [`DELETIONS_WAIT`].
+    pub(crate) catching_up: Option<Duration>,
+    /// The offset of the latest fetch, even if that was lower than `end`.
+    fetch_offset: Option<Offset>,
     /// The broker epoch in which the follower may not become in sync, according to the cluster metadata.
     barred_epoch: Option<i64>,
     /// The number of times that the controller has refused to take the follower into the in-sync set.
@@ -104,6 +111,8 @@ impl Follower {
             is_late: in_sync_since.is_none(),
             awaits_fetch: false,
             is_advancing: false,
+            catching_up: None,
+            fetch_offset: None,
             barred_epoch: None,
             refusals: 0,
         }
@@ -154,6 +163,13 @@ impl Follower {
         Ok(())
     }
 
+    /// Notes a fetch at `offset` of a follower that is out of sync and lacks committed records.
+    pub(crate) fn fetched_behind(&mut self, offset: Offset, now: Duration) {
+        if self.fetch_offset.replace(offset) != Some(offset) {
+            self.catching_up = Some(now);
+        }
+    }
+
     /// Decides whether the follower is late, and whether it may become in sync. `registered_epoch` is the epoch of its broker if that
     /// is neither fenced nor about to stop.
     pub(crate) fn judge(
@@ -171,6 +187,7 @@ impl Follower {
         self.is_idle = has_all;
         self.is_late = self.caught_up_at.is_none_or(|at| now.saturating_sub(at) > max_lag);
         self.is_advancing &= self.latest_fetch.is_some_and(|(at, _)| now.saturating_sub(at) <= max_lag);
+        self.catching_up = self.catching_up.filter(|at| now.saturating_sub(*at) <= DELETIONS_WAIT);
         self.barred_epoch = Some(self.broker_epoch).filter(|epoch| registered_epoch != Some(*epoch));
     }
 

@@ -98,7 +98,19 @@ impl Leader {
     /// The fetch doesn't count, and has changed nothing.
     pub fn fetched(&mut self, fetch: &FollowerFetch, now: Duration) -> Result<(), FetchError> {
         let follower = self.followers.iter_mut().find(|follower| follower.id == fetch.follower);
-        follower.ok_or(FetchError::UnknownFollower)?.fetched(fetch, now)
+        let follower = follower.ok_or(FetchError::UnknownFollower)?;
+        follower.fetched(fetch, now)?;
+        let (offset, committed) = (fetch.position.offset, self.high_watermark.offset.max(self.epoch_start));
+        if offset < committed && !self.term.isr.contains(&follower.id) {
+            follower.fetched_behind(offset, now);
+        }
+        Ok(())
+    }
+
+    /// Returns whether a follower that is out of sync copies the log and gets on. Compactions must then keep tombstones
+    /// and markers, because the follower may have the records that they end. One that is gone holds nothing back.
+    pub fn has_copying_follower(&self) -> bool {
+        self.followers.iter().any(|follower| follower.catching_up.is_some())
     }
 
     /// Returns the high watermark, below which all records are committed. It never goes back. `own_end` is the end of the own log,
@@ -239,7 +251,9 @@ impl Leader {
             if self.term.isr.contains(&follower.id) && !isr.contains(&follower.id) {
                 (follower.is_late, follower.awaits_fetch) = (true, true);
             }
-            follower.awaits_fetch &= !isr.contains(&follower.id);
+            if isr.contains(&follower.id) {
+                (follower.awaits_fetch, follower.catching_up) = (false, None);
+            }
         }
     }
 

@@ -12,6 +12,7 @@
 //!   proposes changes of the in-sync set (ISR). Only the controller changes that set.
 //! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`] and
 //!   [`Realignment`].
+//! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and [`FreshCopy`].
 //!
 //! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the controller they
 //! guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas lose records.
@@ -24,9 +25,11 @@
 mod alteration;
 mod divergence;
 mod follower;
+mod gaps;
 mod leader;
 
 pub use alteration::{Alteration, AlterationOutcome};
 pub use divergence::{EpochEnd, Realignment, divergence, truncation};
 pub use follower::{FetchError, FollowerFetch, Progress};
+pub use gaps::{FreshCopy, has_gap};
 pub use leader::{Leader, Term};

@@ -75,6 +75,7 @@ pub struct Compaction {
     pub(crate) dir: Arc<LogDir>,
     pub(crate) config: Arc<LogConfig>,
     pub(crate) last_batches: LastBatches,
+    pub(crate) keeps_deletions: bool,
 }
 
 /// The circumstances of one compaction.
@@ -106,6 +107,13 @@ pub struct CompactionOutcome {
 }
 
 impl Compaction {
+    /// Sets whether tombstones and the markers of transactions stay even after `delete.retention.ms`, because a
+    /// follower still has to copy them.
+    #[must_use]
+    pub fn keeping_deletions(self, keeps_deletions: bool) -> Compaction {
+        Compaction { keeps_deletions, ..self }
+    }
+
     /// Compacts the log. Afterwards [`LogDir::compacted_to`] returns the offset up to which that was done; the next
     /// [`LogDir::write_checkpoints`] stores it.
     ///
@@ -137,6 +145,7 @@ impl Compaction {
             mapped: &mapped,
             now: run.now,
             delete_retention_ms: run.rules.delete_retention_ms,
+            keeps_deletions: self.keeps_deletions,
             last_batches: &self.last_batches,
             end: run.part.end,
             transactions: SeenTransactions::new(aborted),

@@ -83,7 +83,9 @@ pub use dir::{
     find_old_format, last_use,
 };
 pub use end::{LogPosition, PositionCell};
-pub use log::{AppendError, AppendFinishedError, AppendOutcome, CloseError, EndTransactionError, Flush, Log, Outcomes};
+pub use log::{
+    AppendError, AppendFinishedError, AppendOutcome, CloseError, EndTransactionError, Flush, Log, Outcomes, Previous,
+};
 pub use many::{NewLog, OpenProgress};
 pub use moving::{FutureLog, MoveResult};
 pub use open_files::ReadMode;

@@ -3,8 +3,10 @@
 mod append;
 mod append_finished;
 mod close;
+mod committed;
 mod flush;
 mod open;
+mod previous;
 mod snapshots;
 mod start;
 mod transactions;
@@ -15,5 +17,6 @@ mod writer;
 pub use append::{AppendError, AppendOutcome, Outcomes};
 pub use append_finished::AppendFinishedError;
 pub use flush::{CloseError, Flush};
+pub use previous::Previous;
 pub use transactions::EndTransactionError;
 pub use writer::Log;

@@ -216,7 +216,14 @@ impl FutureLog {
     /// Renames the old directory of a log that was moved, and returns the new path. If the old log directory fails in the
     /// meantime, the file `partition.moved` in the new one tells that the new one counts.
     fn set_aside(&self, log: Log) -> Option<PathBuf> {
-        match log.mark_deleted().and_then(|path| self.to.forget_move(&self.name).map(|()| path)) {
+        let deleted = log.quarantine_previous().and_then(|kept| {
+            if let Some(kept) = kept {
+                tracing::warn!(log = self.name, kept = %kept.display(),
+                    "a replica has moved while it was copied anew; its old segments are kept");
+            }
+            log.mark_deleted()
+        });
+        match deleted.and_then(|path| self.to.forget_move(&self.name).map(|()| path)) {
             Ok(path) => Some(path),
             Err(error) => {
                 let dir = self.from.path().display();

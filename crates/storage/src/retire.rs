@@ -1,5 +1,7 @@
 //! Renames the files of segments that leave a log. They are removed later, when nobody reads them any more.
 
+pub(crate) mod keep;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,6 +10,7 @@ use host::Disk;
 use record::Offset;
 
 use crate::files;
+use keep::Keep;
 
 /// The extensions of a segment's files, in the order in which the files are renamed. The file of batches comes last: a crash in
 /// between leaves a segment that lacks only what can be rebuilt.
@@ -37,6 +40,16 @@ pub(crate) enum RetiredRange {
 /// The new name of a segment is durable before the next segment is renamed, so that no crash takes a segment out of the middle of
 /// the log. The last new name is durable after a sync of `dir`.
 pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result<Vec<PathBuf>> {
+    retire_keeping(disk, dir, range, None)
+}
+
+/// Renames the files of the segments in `range` as [`retire`] does, but moves the files of batches to `keep`.
+pub(crate) fn retire_keeping(
+    disk: &Disk,
+    dir: &Path,
+    range: RetiredRange,
+    keep: Option<&Keep>,
+) -> io::Result<Vec<PathBuf>> {
     let segments = files_on(disk, dir, range)?;
     let in_order: Vec<_> = match range {
         RetiredRange::Below(_) => segments.into_iter().collect(),
@@ -48,7 +61,11 @@ pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result
             disk.sync_dir(dir)?;
         }
         for extension in EXTENSIONS.iter().filter(|extension| extensions.contains(extension)) {
-            retired.push(rename(disk, &files::path(dir, *offset, extension))?);
+            let path = files::path(dir, *offset, extension);
+            match keep {
+                Some(keep) if *extension == files::LOG && keep.take(disk, &path, *offset)? => {}
+                _ => retired.push(rename(disk, &path)?),
+            }
         }
     }
     Ok(retired)

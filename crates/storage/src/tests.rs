@@ -15,6 +15,7 @@ mod flush;
 mod full;
 mod gaps;
 mod indexes;
+mod kept;
 mod many;
 mod missing;
 mod model;

@@ -1,5 +1,7 @@
 //! Tests of `acks=all` while too few replicas are in sync, or one of them doesn't respond.
 
+mod in_sync;
+
 use std::time::Instant;
 
 use rustix::process::Signal;

@@ -1,5 +1,7 @@
 //! Tests that all replicas of a partition have the same log.
 
+mod away;
+
 use rustix::process::Signal;
 
 use super::{Nodes, log_bytes, signal};

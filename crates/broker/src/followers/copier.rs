@@ -1,7 +1,7 @@
 //! Applies the responses of leaders to the logs of this node, and logs what removes records.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 
 use config::Replication;
@@ -14,7 +14,7 @@ use super::trouble::Cause;
 use crate::control::Trash;
 use crate::metrics::Metrics;
 use crate::metrics::followers::FollowerCounters;
-use crate::partition::{CopyError, FetchFrom, Partition, Truncated};
+use crate::partition::{CopyError, FetchFrom, LeaderBounds, Partition, Removed, Truncated};
 use crate::throttle::Throttles;
 
 /// The parts of the node that following needs. All tasks that copy partitions share them.
@@ -47,11 +47,7 @@ impl Copier {
         let Some(partition) = followed.partition() else { return Outcome::Gone };
         let apply = || match answer {
             Answer::Records(records, bounds) => {
-                let now = Timestamp(self.clock().now_ms());
-                self.discard(&partition, partition.append_copies(fetched, records, bounds, now)?);
-                if partition.is_throttled_follower(self.this) {
-                    self.throttles.follower.spend(records.len() as u64, self.clock().monotonic());
-                }
+                self.append(followed, &partition, fetched, (records, bounds))?;
                 Ok(Outcome::Continue)
             }
             Answer::Diverging(leaders) => {
@@ -82,31 +78,53 @@ impl Copier {
     }
 
     fn truncated(&self, followed: &Followed, partition: &Partition, truncated: Truncated) {
-        let Truncated { from, to, lost_committed, files } = truncated;
-        let Followed { topic, leader, .. } = followed;
-        let (topic, index, leader) = (&**topic, partition.index().0, leader.0);
-        match lost_committed {
-            true => tracing::error!(
-                topic,
-                partition = index,
-                leader,
-                %from,
-                %to,
-                "removed committed records from the end of a replica: its leader was elected without them"
-            ),
-            false => tracing::info!(
-                topic,
-                partition = index,
-                leader,
-                %from,
-                %to,
-                "the end of a replica has changed to agree with its leader"
-            ),
+        let Truncated { from, to, lost_committed, removed } = truncated;
+        let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
+        match removed.quarantined.as_deref().map(Path::display) {
+            Some(kept) if lost_committed => tracing::error!(topic, partition = index, leader, %from, %to, %kept,
+                "the leader was elected without committed records; this replica has moved them to quarantine"),
+            Some(kept) => tracing::warn!(topic, partition = index, leader, %from, %to, %kept,
+                "the leader lacks records that may have been committed; this replica has moved them to quarantine"),
+            None => tracing::info!(topic, partition = index, leader, %from, %to,
+                "the end of a replica has changed to agree with its leader"),
         }
-        self.discard(partition, files);
+        self.discard(partition, removed);
     }
 
-    fn discard(&self, partition: &Partition, files: Vec<PathBuf>) {
+    /// Appends the leader's `records`, the response to a fetch from `fetched`.
+    fn append(
+        &self,
+        followed: &Followed,
+        partition: &Arc<Partition>,
+        fetched: &FetchFrom,
+        (records, bounds): (&[u8], LeaderBounds),
+    ) -> Result<(), CopyError> {
+        let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
+        let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
+        if removed.is_copied_anew {
+            tracing::info!(topic, partition = index, leader, end = %fetched.end,
+                "the leader has compacted records that this replica never got; the replica is copied anew");
+        }
+        if let Some(kept) = removed.quarantined.as_deref().map(Path::display) {
+            tracing::warn!(topic, partition = index, leader, %kept,
+                "the leader lacks records that this replica had before it was copied again; they are in quarantine");
+        }
+        self.discard(partition, removed);
+        if partition.is_throttled_follower(self.this) {
+            self.throttles.follower.spend(records.len() as u64, self.clock().monotonic());
+        }
+        Ok(())
+    }
+
+    /// Counts what has left the log of `partition`, and has the files removed that are not kept.
+    fn discard(&self, partition: &Partition, removed: Removed) {
+        let Removed { files, quarantined, is_copied_anew } = removed;
+        if quarantined.is_some() {
+            self.counters().quarantined();
+        }
+        if is_copied_anew {
+            self.counters().copied_anew();
+        }
         if !files.is_empty() {
             let due = self.clock().monotonic().saturating_add(partition.file_delete_delay());
             files.into_iter().for_each(|path| self.trash.add(path, due));

@@ -15,8 +15,8 @@ use crate::control::{ReplicationParts, Trash};
 use crate::metrics::Metrics;
 use crate::partition::alterations::AlterationQueue;
 use crate::partition::flushing::FlushQueue;
-use crate::partition::testing::{THIS, assignment, follow, lead_alone};
-use crate::partition::{Partition, TopicSettings};
+use crate::partition::testing::{THIS, assignment, follow, lead_alone, without_role};
+use crate::partition::{Partition, Retired, TopicSettings};
 use crate::throttle::Throttles;
 
 /// The time of all appends in tests.
@@ -60,6 +60,24 @@ impl Replica {
         let topic = TopicConfig::default();
         let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), LastStop::Unknown).expect("the disk works");
         Replica::with(log, PartitionIndex(0), topic, Pool::inline())
+    }
+
+    /// Stops this replica of partition 0 on `sim`, cleanly or by the death of its process, and opens it again as a
+    /// follower in `epoch`.
+    pub fn restarted(self, sim: &SimDisk, stop: LastStop, epoch: i32) -> Replica {
+        if stop == LastStop::Clean {
+            self.note_high_watermark();
+            let Retired::Log(log) = self.retire() else { panic!("the replica is in service") };
+            log.close().expect("the disk works");
+            self.dir().write_checkpoints().expect("the disk works");
+        }
+        let topic = TopicConfig::default();
+        let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), stop).expect("the disk works");
+        let pool = Arc::new(Pool::inline());
+        let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
+        let replica = Replica { partition: without_role(topic, log, flush_queue), _pool: pool };
+        replica.follow(epoch);
+        replica
     }
 
     fn with(log: Log, index: PartitionIndex, topic: TopicConfig, pool: Pool) -> Replica {

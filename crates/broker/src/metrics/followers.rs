@@ -9,6 +9,8 @@ pub struct FollowerCounters {
     fetches: AtomicU64,
     failed_fetches: AtomicU64,
     stalled: AtomicU64,
+    quarantines: AtomicU64,
+    new_copies: AtomicU64,
 }
 
 /// The mark of a partition that this node can't copy from its leader at the moment. Dropping the mark removes it.
@@ -24,6 +26,26 @@ impl FollowerCounters {
     /// Counts a fetch without a usable response.
     pub fn failed(&self) {
         self.failed_fetches.fetch_add(1, Relaxed);
+    }
+
+    /// Counts a replica that has moved records to the directory `quarantine`, because its leader lacks them.
+    pub fn quarantined(&self) {
+        self.quarantines.fetch_add(1, Relaxed);
+    }
+
+    /// Counts a replica of a compacted topic that is copied anew.
+    pub fn copied_anew(&self) {
+        self.new_copies.fetch_add(1, Relaxed);
+    }
+
+    /// Returns the number of times that a replica has moved records to the directory `quarantine`.
+    pub fn quarantines(&self) -> u64 {
+        self.quarantines.load(Relaxed)
+    }
+
+    /// Returns the number of times that a replica of a compacted topic was copied anew.
+    pub fn new_copies(&self) -> u64 {
+        self.new_copies.load(Relaxed)
     }
 
     /// Returns the number of fetches that were sent to leaders.

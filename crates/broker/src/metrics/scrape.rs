@@ -396,6 +396,12 @@ fn followers(text: &mut Text, metrics: &Metrics) {
     text.single("ottla_follower_fetches_failed_total", Counter, help, counters.failed_fetches());
     let help = "Number of partitions that this broker can't copy from their leaders at the moment.";
     text.single("ottla_follower_stalled_partitions", Gauge, help, counters.stalled());
+    let help = "Number of times that a replica has moved records to quarantine/ which its leader lacks and which may have \
+                been committed.";
+    text.single("ottla_follower_quarantines_total", Counter, help, counters.quarantines());
+    let help =
+        "Number of times that a replica of a compacted topic was copied anew, because it may have missed tombstones.";
+    text.single("ottla_follower_new_copies_total", Counter, help, counters.new_copies());
     let help =
         "Partitions for which this node, as the active controller, chose a leader that may lack acknowledged records.";
     text.single("ottla_unclean_leader_elections_total", Counter, help, metrics.unclean_elections.load(Relaxed));

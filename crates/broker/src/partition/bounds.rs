@@ -74,7 +74,17 @@ impl Partition {
     pub fn note_high_watermark(&self) {
         // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one reads the
         // checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
-        let _ = self.log.with(|_| self.dir.note_high_watermark(&self.reader.log_name(), self.high_watermark().offset));
+        let _ = self.log.with(|log| {
+            let high_watermark = self.high_watermark().offset;
+            // After a clean stop the next process trusts the checkpoint, which may still be too low.
+            if let Some(mut copy) = self.replication.get().map(|replication| replication.copy_state())
+                && copy.may_be_committed > high_watermark
+                && !copy.is_noted
+            {
+                copy.is_noted = log.note_may_be_committed(copy.may_be_committed).is_ok();
+            }
+            self.dir.note_high_watermark(log.name(), high_watermark)
+        });
     }
 
     /// Returns the leader epoch of the record at `offset`. For the log end offset it is the epoch that the next record will get.

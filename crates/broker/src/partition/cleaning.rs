@@ -28,9 +28,11 @@ impl Partition {
         self.settings.load().topic.min_dirty_ratio
     }
 
-    /// Returns the log for a compaction; `None` if the partition is out of service.
+    /// Returns the log for a compaction; `None` if the partition is out of service. The compaction keeps all
+    /// tombstones and markers while a follower copies the log.
     pub fn compaction(&self) -> Option<Compaction> {
-        self.log.with(|log| log.compaction()).ok()
+        let is_copied = self.replication.get().and_then(|of| of.with_leader(|leader| leader.has_copying_follower()));
+        self.log.with(|log| log.compaction().keeping_deletions(is_copied == Some(true))).ok()
     }
 
     /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.

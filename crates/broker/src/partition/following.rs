@@ -3,6 +3,8 @@
 //! Every change of the log checks the leader epoch under the lock of the log. So nothing that an earlier leader has sent gets into
 //! the log after a change of leaders (KIP-101).
 
+mod removal;
+
 use std::future::Future;
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -18,7 +20,9 @@ use storage::{AppendError, AppendFinishedError, Log};
 use super::Partition;
 use super::errors::PartitionAppendError;
 use super::leadership::Leadership;
+use super::replication::CopyState;
 use super::waiters::WaiterId;
+pub use removal::Removed;
 
 /// The place at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,8 +56,8 @@ pub struct Truncated {
     pub to: Offset,
     /// `true` if committed records were removed: the leader was elected without them.
     pub lost_committed: bool,
-    /// The renamed files of whole segments, which the caller removes after `file.delete.delay.ms`.
-    pub files: Vec<PathBuf>,
+    /// The files that have left the log.
+    pub removed: Removed,
 }
 
 /// The reason why a follower doesn't apply a response of its leader.
@@ -122,8 +126,10 @@ impl Partition {
     }
 
     /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's high watermark
-    /// and log start offset. Returns the renamed files of segments whose records the leader has deleted; the caller removes them
-    /// after `file.delete.delay.ms`.
+    /// and log start offset. Returns the files that have left the log.
+    ///
+    /// If the leader has compacted records that this follower never saw, the log begins anew instead: they may have
+    /// been tombstones or markers ([`replica::has_gap`]).
     ///
     /// Requests a flush if acknowledged records must be on disk: see [`Partition::has_safe_copies`].
     ///
@@ -135,7 +141,7 @@ impl Partition {
         records: &[u8],
         leader: LeaderBounds,
         now: Timestamp,
-    ) -> Result<Vec<PathBuf>, CopyError> {
+    ) -> Result<Removed, CopyError> {
         let batches = FinishedBatches::check(records)?;
         match batches.last() {
             Some(last) if last.partition_leader_epoch > fetched.epoch => {
@@ -145,14 +151,25 @@ impl Partition {
             None if !records.is_empty() => return Err(CopyError::Cut(fetched.end)),
             _ => {}
         }
-        self.change_copy(fetched.epoch, |log| {
+        let mut removed = self.change_copy(fetched.epoch, |log, copy| {
             let end = self.reader.end().offset;
             if end != fetched.end {
                 return Err(CopyError::OtherEnd { fetched: fetched.end, end });
             }
-            log.append_finished(&batches, now)?;
+            let topic = &self.settings.load().topic;
+            let rules = (fetched.epoch, &topic.compaction);
+            if topic.cleanup.compacts && removal::may_miss_deletions(log, copy, &batches, rules, now) {
+                self.truncations.fetch_add(1, Ordering::SeqCst);
+                let start = leader.log_start.max(self.log_start_offset()).min(end);
+                return Ok(removal::copy_anew(log, copy, start)?);
+            }
+            let appended = log.append_finished(&batches, now);
+            let has_all = batches.is_empty() && end >= leader.high_watermark;
+            // Also after a full disk has refused the batches, because it may make room.
+            let settled = removal::settle(log, copy, has_all);
+            appended?;
             self.traffic.copied(batches.bytes().len() as u64);
-            Ok(())
+            Ok(settled?)
         })?;
         if !batches.is_empty() {
             self.log_has_grown();
@@ -162,38 +179,45 @@ impl Partition {
         self.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.reader.end().offset.0)));
         // Records that aren't committed here yet can't be deleted there.
         let start = leader.log_start.min(self.high_watermark().offset);
-        match start > self.log_start_offset() {
-            true => self.advance_start(start, now).map_err(unavailable),
-            false => Ok(Vec::new()),
+        if start > self.log_start_offset() {
+            removed.files.extend(self.advance_start(start, now).map_err(unavailable)?);
         }
+        Ok(removed)
     }
 
     /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging epoch in the
     /// response to a fetch in `epoch`. The logs may still differ afterwards, and then the next response says so.
     pub fn truncate_diverging(&self, epoch: LeaderEpoch, leaders: EpochEnd) -> Result<Truncated, CopyError> {
-        self.truncate_copy(epoch, |log, end| {
+        self.truncate_copy(epoch, |log, copy, end| {
             let own = log.end_of_epoch(leaders.epoch).map(|(epoch, end)| EpochEnd { epoch, end });
             let to = truncation(leaders, own, end);
             if to >= end {
                 return Err(CopyError::NoDivergence(leaders));
             }
-            Ok((to, log.truncate_to(to)?))
+            Ok(removal::truncate(log, copy, to, self.high_watermark().offset)?)
         })
     }
 
     /// Brings this log into the range of the leader's log, which begins and ends at these offsets, after the leader has refused a
-    /// fetch in `epoch` because of its offset.
+    /// fetch in `epoch` because of its offset or its last leader epoch.
     pub fn realign(
         &self,
         epoch: LeaderEpoch,
         leaders_start: Offset,
         leaders_end: Offset,
     ) -> Result<Truncated, CopyError> {
-        self.truncate_copy(epoch, |log, end| {
+        self.truncate_copy(epoch, |log, copy, end| {
+            let start = self.log_start_offset();
+            if end > start && log.epoch_at(end + -1) > epoch {
+                // The cluster metadata went back to an earlier state. Its present epoch may be given for the second
+                // time, so records of that epoch can't be compared either.
+                let to = log.end_of_epoch(LeaderEpoch(epoch.0 - 1)).map_or(start, |(_, end)| end);
+                return Ok(removal::truncate(log, copy, to, end)?);
+            }
             Ok(match Realignment::new(end, leaders_start, leaders_end) {
-                Realignment::TruncateTo(to) => (to, log.truncate_to(to)?),
-                Realignment::RestartAt(at) => (at, log.truncate_fully_and_start_at(at)?),
-                Realignment::Nothing => (end, Vec::new()),
+                Realignment::TruncateTo(to) => removal::truncate(log, copy, to, self.high_watermark().offset)?,
+                Realignment::RestartAt(at) => Removed::deleted(log.truncate_fully_and_start_at(at)?),
+                Realignment::Nothing => Removed::default(),
             })
         })
     }
@@ -208,20 +232,20 @@ impl Partition {
         if is_relied_on || assignment.leader.is_none_or(|leader| leader == this) {
             return Vec::new();
         }
-        let truncated = self.truncate_copy(assignment.leader_epoch, |log, end| match log.damage().is_empty() {
-            true => Ok((end, Vec::new())),
-            false => {
-                let files = log.truncate_damage()?;
-                Ok((self.reader.end().offset, files))
+        let truncated = self.truncate_copy(assignment.leader_epoch, |log, copy, _| {
+            if log.damage().is_empty() {
+                return Ok(Removed::default());
             }
+            copy.may_have_previous = true;
+            Ok(Removed::deleted(log.truncate_damage()?))
         });
         match truncated {
-            Ok(Truncated { from, to, files, .. }) => {
+            Ok(Truncated { from, to, removed, .. }) => {
                 if from != to {
                     let log = self.reader.log_name();
                     tracing::warn!(log, %from, %to, "a damaged replica is copied from its leader again, from the damage on");
                 }
-                files
+                removed.files
             }
             Err(error) => {
                 tracing::error!(log = self.reader.log_name(), %error, "the damaged end of a replica could not be removed");
@@ -265,35 +289,38 @@ impl Partition {
         self.settings.load().log.durable_before_ack(self.reader.end().offset)
     }
 
-    /// Calls `work` with the log and its end if this node still follows the leader of `epoch`. `work` removes records, and returns the
-    /// new end and the files that are no longer needed.
+    /// Calls `work` with the log, its state and its end if this node still follows the leader of `epoch`. `work` removes
+    /// records.
     fn truncate_copy(
         &self,
         epoch: LeaderEpoch,
-        work: impl FnOnce(&mut Log, Offset) -> Result<(Offset, Vec<PathBuf>), CopyError>,
+        work: impl FnOnce(&mut Log, &mut CopyState, Offset) -> Result<Removed, CopyError>,
     ) -> Result<Truncated, CopyError> {
         let committed = self.high_watermark().offset;
-        let truncated = self.change_copy(epoch, |log| {
+        let truncated = self.change_copy(epoch, |log, copy| {
             let from = self.reader.end().offset;
-            let (to, files) = work(log, from)?;
+            let removed = work(log, copy, from);
+            let to = self.reader.end().offset;
             if to != from {
                 self.truncations.fetch_add(1, Ordering::SeqCst);
             }
-            Ok(Truncated { from, to, lost_committed: to < committed, files })
-        })?;
+            Ok(Truncated { from, to, lost_committed: to < committed, removed: removed? })
+        });
         // The high watermark must not exceed the new end.
         self.leaders_high_watermark(Offset(0));
-        Ok(truncated)
+        truncated
     }
 
-    /// Calls `work` with the log, under its lock, if this node still follows the leader of `epoch`.
+    /// Calls `work` with the log and its state, under the lock of the log, if this node still follows the leader of `epoch`.
     fn change_copy<T>(
         &self,
         epoch: LeaderEpoch,
-        work: impl FnOnce(&mut Log) -> Result<T, CopyError>,
+        work: impl FnOnce(&mut Log, &mut CopyState) -> Result<T, CopyError>,
     ) -> Result<T, CopyError> {
-        let changed = self.log.with(|log| match self.leadership.load() {
-            Leadership { epoch: present, is_here: false } if present == epoch => work(log),
+        let changed = self.log.with(|log| match (self.leadership.load(), self.replication.get()) {
+            (Leadership { epoch: present, is_here: false }, Some(replication)) if present == epoch => {
+                work(log, &mut replication.copy_state())
+            }
             _ => Err(CopyError::OtherEpoch),
         });
         changed.unwrap_or_else(|error| Err(unavailable(error)))

@@ -7,11 +7,11 @@ use std::time::Duration;
 use metadata::Image;
 use record::{BrokerId, LeaderEpoch, Offset};
 use replica::{Alteration, AlterationOutcome, FetchError, FollowerFetch, Progress, Term};
-use storage::LogPosition;
+use storage::{Log, LogPosition};
 use wire::ErrorCode;
 
 use super::leadership::Leadership;
-use super::replication::{Replication, position_in};
+use super::replication::{CopyState, Replication, position_in};
 use super::{Partition, ReadEnd};
 
 impl Partition {
@@ -24,14 +24,14 @@ impl Partition {
         if before == next && !is_replicated {
             return;
         }
-        let apply = || {
+        let apply = |log: Option<&Log>| {
             if is_replicated {
-                self.replicate(next, assignment, this, now);
+                self.replicate(log, next, assignment, this, now);
             }
             self.leadership.store(next);
         };
         // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there are no batches.
-        self.log.with(|_| apply()).unwrap_or_else(|_| apply());
+        self.log.with(|log| apply(Some(log))).unwrap_or_else(|_| apply(None));
         // Fewer replicas may be in sync, which the high watermark no longer waits for.
         self.advance_high_watermark();
         self.call_for_fetches();
@@ -41,11 +41,24 @@ impl Partition {
     }
 
     /// Applies the role `next` to the state that the partition has with several replicas. The caller holds the lock of the log.
-    fn replicate(self: &Arc<Self>, next: Leadership, assignment: &metadata::Partition, this: BrokerId, now: Duration) {
-        let replication =
-            self.replication.get_or_init(|| Box::new(Replication::new(self.committed_before_replication())));
+    fn replicate(
+        self: &Arc<Self>,
+        log: Option<&Log>,
+        next: Leadership,
+        assignment: &metadata::Partition,
+        this: BrokerId,
+        now: Duration,
+    ) {
+        let replication = self.replication.get_or_init(|| {
+            let copy = CopyState::new(self.may_be_committed_at_first(log));
+            Box::new(Replication::new(self.committed_before_replication(), copy))
+        });
+        replication.copy_state().set_in_sync(assignment.isr.contains(&this));
         if !next.is_here {
             return replication.stop_leading();
+        }
+        if let Some(log) = log.filter(|_| next != self.leadership.load()) {
+            report_previous(log, &mut replication.copy_state());
         }
         // A leader that gets its first followers has committed everything so far on its own.
         let epoch_start = match next == self.leadership.load() {
@@ -76,6 +89,13 @@ impl Partition {
         let noted = self.dir.high_watermark(&self.reader.log_name()).ok().flatten();
         let known = noted.filter(|noted| *noted > start).map(|noted| noted.min(end.offset));
         known.and_then(|known| position_in(&self.reader, known, end).ok()).unwrap_or(lowest)
+    }
+
+    /// Returns the end of the records that may be committed although the first high watermark is lower. That is the end
+    /// of the log, unless the last process has stored its high watermark when it stopped.
+    fn may_be_committed_at_first(&self, log: Option<&Log>) -> Offset {
+        let is_stored = |log: &Log| log.was_closed() && matches!(self.dir.high_watermark(log.name()), Ok(Some(_)));
+        if log.is_some_and(is_stored) { Offset(0) } else { self.reader.end().offset }
     }
 
     /// Publishes the end of the log after it has risen: wakes the fetches that can read more now, and raises the high watermark if no
@@ -288,6 +308,16 @@ impl Partition {
         let followers = self.followers().into_iter().filter(|one| is_alive(one.follower));
         let starts = followers.map(|one| one.log_start.unwrap_or(Offset(-1)));
         starts.chain([self.log_start_offset()]).min().unwrap_or_default()
+    }
+}
+
+/// Logs an error if a replica leads that has not finished copying its log anew. Only an unclean election does that.
+fn report_previous(log: &Log, copy: &mut CopyState) {
+    let previous = copy.may_have_previous.then(|| log.previous_dir()).flatten();
+    copy.may_have_previous = previous.is_some();
+    if let Some(previous) = previous {
+        tracing::error!(log = log.name(), kept = %previous.display(),
+            "a replica leads although it has not copied its log to the end; its old segments have more records");
     }
 }
 

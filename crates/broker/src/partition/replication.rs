@@ -3,6 +3,8 @@
 //!
 //! A partition gets this state when it first has several replicas. The high watermark of the others is an end of their log.
 
+mod copy_state;
+
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -11,6 +13,7 @@ use replica::{Leader, Term};
 use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
 
 use super::waiters::Waiters;
+pub use copy_state::CopyState;
 
 /// The state of a partition with several replicas: the followers' progress while this node leads, and the high watermark.
 pub struct Replication {
@@ -19,6 +22,8 @@ pub struct Replication {
     leader: Mutex<Option<Leader>>,
     /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader` is locked.
     high_watermark: PositionCell,
+    /// The state of this replica as a follower. It is locked only while the log is.
+    copy: Mutex<CopyState>,
     /// The fetches of followers that wait for records, or for a higher high watermark.
     pub follower_waiters: Waiters,
     /// The DeleteRecords requests that wait until the logs of followers begin at a higher offset.
@@ -27,13 +32,19 @@ pub struct Replication {
 
 impl Replication {
     /// Creates the state of a partition whose records below `high_watermark` are known to be committed.
-    pub fn new(high_watermark: LogPosition) -> Replication {
+    pub fn new(high_watermark: LogPosition, copy: CopyState) -> Replication {
         Replication {
             leader: Mutex::default(),
             high_watermark: PositionCell::new(high_watermark),
+            copy: Mutex::new(copy),
             follower_waiters: Waiters::default(),
             start_waiters: Waiters::default(),
         }
+    }
+
+    /// Returns the state of this replica as a follower. The caller holds the lock of the log.
+    pub fn copy_state(&self) -> MutexGuard<'_, CopyState> {
+        self.copy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the high watermark, as far as this node knows it. Takes no lock.
@@ -62,7 +73,7 @@ impl Replication {
     pub fn hand_over(&self) -> Replication {
         let mut leader = self.lock().take();
         leader.iter_mut().for_each(Leader::repeat_request);
-        Replication { leader: Mutex::new(leader), ..Replication::new(self.high_watermark()) }
+        Replication { leader: Mutex::new(leader), ..Replication::new(self.high_watermark(), *self.copy_state()) }
     }
 
     /// Drops the followers' progress, because this node no longer leads the partition.
@@ -106,7 +117,8 @@ impl Replication {
         }
         let (known, end) = (self.high_watermark(), reader.end());
         let next = known.offset.max(of_leader).max(reader.log_start_offset()).min(end.offset);
-        if next != known.offset {
+        // A log that has begun anew has other segments, even if the offset is the same.
+        if next != known.offset || next == end.offset {
             self.high_watermark.store(position_in(reader, next, end)?);
         }
         Ok(())

@@ -397,3 +397,23 @@ fn a_leader_that_cannot_write_resigns_once_its_followers_have_all_records() {
     alone.set_full(true);
     assert_eq!(wanted(&mut alone, 100, at(1)), None, "nobody else is in sync");
 }
+
+#[test]
+fn tombstones_wait_for_a_follower_only_while_it_copies_the_log() {
+    let mut leader = leader(&[1, 2]);
+    let holds_at = |leader: &mut Leader, seconds| {
+        leader.alteration(Offset(40), &|_| None, MAX_LAG, at(seconds));
+        leader.has_copying_follower()
+    };
+    leader.fetched(&fetch(2, 0, 40), at(1)).unwrap();
+    assert!(!holds_at(&mut leader, 1), "one follower is in sync, and the other one is gone");
+    leader.fetched(&fetch(3, 8, 40), at(2)).unwrap();
+    // The follower begins anew, and then can't store what it gets.
+    leader.fetched(&fetch(3, 0, 40), at(500)).unwrap();
+    leader.fetched(&fetch(3, 0, 40), at(1_000)).unwrap();
+    assert_eq!([holds_at(&mut leader, 1_100), holds_at(&mut leader, 1_101)], [true, false]);
+    leader.fetched(&fetch(3, 5, 40), at(1_200)).unwrap();
+    assert!(holds_at(&mut leader, 1_200));
+    leader.update(term(8, &[1, 2, 3]), at(1_201));
+    assert!(!leader.has_copying_follower());
+}

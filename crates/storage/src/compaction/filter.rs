@@ -43,6 +43,8 @@ pub(crate) struct Filter<'a> {
     pub(crate) now: Timestamp,
     /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first compaction.
     pub(crate) delete_retention_ms: i64,
+    /// `true` if tombstones and markers stay even after their delete horizons.
+    pub(crate) keeps_deletions: bool,
     /// The last batch of each producer, which stays without its records so that the log still tells the producer's state.
     pub(crate) last_batches: &'a LastBatches,
     /// The end of the part of the log that may be compacted. The batch before it stays, so that consumers get there.
@@ -74,7 +76,7 @@ impl Filter<'_> {
         match header.delete_horizon() {
             _ if header.record_count == 0 => Ok(self.without_records(header)),
             _ if is_needed => Ok(Verdict::Keep),
-            Some(horizon) if horizon <= self.now => Ok(self.without_records(header)),
+            Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
             Some(_) => Ok(Verdict::Keep),
             None => {
                 let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
@@ -87,7 +89,7 @@ impl Filter<'_> {
     fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RecordError> {
         let header = batch.header();
         let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
-        let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| self.now < horizon);
+        let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| !self.has_passed(horizon));
         let mut found = Vec::new();
         for record in records.iter() {
             let record = record?;
@@ -95,7 +97,10 @@ impl Filter<'_> {
             found.push(FoundRecord { offset: record.offset, key, is_tombstone: record.value.is_none() });
         }
         self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
-        let is_kept = |record: &FoundRecord| self.is_last_of_key(record) && (!record.is_tombstone || keeps_tombstones);
+        // A follower may have copied a delete horizon together with earlier records of the key.
+        let is_expired =
+            |record: &FoundRecord| record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end;
+        let is_kept = |record: &FoundRecord| self.is_last_of_key(record) && !is_expired(record);
         let keeps: Vec<bool> = found.iter().map(is_kept).collect();
         let has_tombstone = found.iter().zip(&keeps).any(|(record, is_kept)| record.is_tombstone && *is_kept);
         if !keeps.contains(&true) {
@@ -125,6 +130,10 @@ impl Filter<'_> {
             true => Verdict::Replace(emptied(header)),
             false => Verdict::Drop,
         }
+    }
+
+    fn has_passed(&self, horizon: Timestamp) -> bool {
+        horizon <= self.now && !self.keeps_deletions
     }
 
     fn new_horizon(&self) -> Timestamp {

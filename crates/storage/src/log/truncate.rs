@@ -21,7 +21,8 @@ use crate::open_files::ReadMode;
 use crate::producers::Producers;
 use crate::producers::snapshot::NewestSnapshot;
 use crate::read_error::ScanError;
-use crate::retire::{RetiredRange, retire};
+use crate::retire::keep::Keep;
+use crate::retire::{RetiredRange, retire_keeping};
 use crate::scan::{LocatedBatch, Scan};
 use crate::segment::{Damage, Segment};
 use crate::shared::SegmentList;
@@ -47,23 +48,37 @@ impl Log {
     /// `StorageFull` if there was no room to lower the recovery point; nothing was removed then. Any later error fails the log
     /// directory.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
+        self.truncate_keeping(offset, None)
+    }
+
+    /// Truncates the log as [`Log::truncate_to`] does. The batches are durable in `keep` before they leave the log.
+    pub(super) fn truncate_keeping(
+        &mut self,
+        offset: Offset,
+        keep: Option<&Keep>,
+    ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         if offset >= self.next_offset {
             return Ok(Vec::new());
         }
-        if offset < self.shared.log_start_offset() {
-            return self.truncate_fully_and_start_at(offset);
+        // Whole segments are kept without a copy, and so without room.
+        let start = self.shared.log_start_offset();
+        if offset < start || offset == start && keep.is_some() {
+            return self.restart_keeping(offset, keep);
         }
         let cut = self.locate(offset).and_then(|cut| self.without_gap(cut));
         let cut = self.refusable(cut)?;
-        if cut.end.offset < self.shared.log_start_offset() {
-            return self.truncate_fully_and_start_at(offset);
+        if cut.end.offset < start {
+            return self.restart_keeping(offset, keep);
         }
-        self.truncate_at(cut)
+        self.truncate_at(cut, keep)
     }
 
     /// Removes everything from the first damaged bytes on, durably, so that a follower can copy the lost records again. Returns the renamed
     /// files of whole segments. Does nothing if recovery has found no damage.
+    ///
+    /// The leader may lack intact records behind the damage, so they stay in the directory `previous` until
+    /// [`Log::settle_previous`] finds them in the log again.
     ///
     /// # Errors
     /// Those of [`Log::truncate_to`].
@@ -74,19 +89,22 @@ impl Log {
         let Some((index, Damage { segment, position, .. })) = damaged else { return Ok(Vec::new()) };
         let end = end_of_batches(segment, list.all()[index].scan(0, position));
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
-        if offset < start {
-            return self.truncate_fully_and_start_at(start);
-        }
-        self.truncate_at(CutPoint { index, end: LogPosition { offset, segment, position } })
+        self.keeping_previous(offset, |log, keep| match offset < start {
+            true => log.restart_keeping(start, Some(keep)),
+            false => log.truncate_at(CutPoint { index, end: LogPosition { offset, segment, position } }, Some(keep)),
+        })
     }
 
-    fn truncate_at(&mut self, cut: CutPoint) -> Result<Vec<PathBuf>, AppendError> {
+    fn truncate_at(&mut self, cut: CutPoint, keep: Option<&Keep>) -> Result<Vec<PathBuf>, AppendError> {
+        if let Some(keep) = keep {
+            self.copy_behind(&cut, keep)?;
+        }
         self.lower_recovery_point(cut.end)?;
         self.refusable(gaps::truncate(self.dir.disk(), &self.path(), cut.end.offset))?;
         self.dir.watch(AppendTimes::truncate_file(self.dir.disk(), &self.path(), cut.end.offset, Durable::Yes))?;
         let had_damage = !self.shared.segments.load().all()[cut.index].damage().is_empty();
         let segment = cut.end.segment;
-        let retired = self.cut(cut).and_then(|retired| {
+        let retired = self.cut(cut, keep).and_then(|retired| {
             self.make_cut_durable()?;
             if had_damage && self.damage().iter().all(|damage| damage.segment != segment) {
                 self.forget_damage(segment)?;
@@ -96,11 +114,33 @@ impl Log {
         Ok(self.dir.watch_sync(retired)?)
     }
 
+    /// Copies the batches behind `cut` in the segment that is cut to `keep`.
+    fn copy_behind(&self, cut: &CutPoint, keep: &Keep) -> Result<(), AppendError> {
+        let list = self.shared.segments.load();
+        let segment = &list.all()[cut.index];
+        let size = segment.sealed_size().unwrap_or_else(|| self.active.end(self.next_offset).position);
+        let behind = cut.end.position..size;
+        let copied = self
+            .dir
+            .take_room(behind.len() as u64)
+            .and_then(|()| keep.copy(self.dir.disk(), &*segment.log()?, cut.end.offset, behind));
+        match copied {
+            // Appends need less room, so the disk doesn't count as full.
+            Err(error) if is_storage_full(&error) => Err(AppendError::StorageFull),
+            copied => self.refusable(copied),
+        }
+    }
+
     /// Removes all records of the log and restarts it at `offset`, durably. `offset` may be below the log start offset or above
     /// the log end offset. Producers and leader epochs are forgotten. An error fails the log directory.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
+        self.restart_keeping(offset, None)
+    }
+
+    /// Restarts the log at `offset` as [`Log::truncate_fully_and_start_at`] does, and moves its segments to `keep`.
+    pub(super) fn restart_keeping(&mut self, offset: Offset, keep: Option<&Keep>) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
-        let restarted = self.restart_at(offset);
+        let restarted = self.restart_at(offset, keep);
         Ok(self.dir.watch_sync(restarted)?)
     }
 
@@ -120,7 +160,7 @@ impl Log {
         }
         let undone = self
             .locate(end)
-            .and_then(|cut| self.cut(cut))
+            .and_then(|cut| self.cut(cut, None))
             .and_then(|retired| retired.iter().try_for_each(|path| self.dir.disk().remove_file(path)));
         if let Err(halfway) = undone {
             // The state in memory no longer matches the files.
@@ -174,7 +214,7 @@ impl Log {
 
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the files
     /// change.
-    fn cut(&mut self, cut: CutPoint) -> io::Result<Vec<PathBuf>> {
+    fn cut(&mut self, cut: CutPoint, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
         let CutPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
         let mut sealed = shared.sealed();
@@ -191,7 +231,7 @@ impl Log {
         self.shared.segments.store(Arc::new(SegmentList::new(kept)));
         self.remove_snapshots_above(end.offset)?;
         list.all()[index + 1..].iter().for_each(|segment| segment.mark_retired());
-        let retired = retire(dir.disk(), &path, RetiredRange::From(end.segment + 1))?;
+        let retired = retire_keeping(dir.disk(), &path, RetiredRange::From(end.segment + 1), keep)?;
         shorten_indexes(self.shared.segments.load().all(), &segment, end)?;
         let first_timestamp = match self.active.segment().base_offset == end.segment {
             true => self.active.first_timestamp().filter(|_| end.position > 0),
@@ -269,7 +309,7 @@ impl Log {
     ///
     /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is written before
     /// the new segment exists: if there is no segment, the next start creates one at the offset in the checkpoint.
-    fn restart_at(&mut self, offset: Offset) -> io::Result<Vec<PathBuf>> {
+    fn restart_at(&mut self, offset: Offset, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
         let mut sealed = shared.sealed();
@@ -278,7 +318,7 @@ impl Log {
         self.unflushed.truncations += 1;
         self.remove_snapshots_above(Offset(-1))?;
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
-        let retired = retire(disk, &path, RetiredRange::From(Offset(0)))?;
+        let retired = retire_keeping(disk, &path, RetiredRange::From(Offset(0)), keep)?;
         AppendTimes::remove(disk, &path)?;
         disk.sync_dir(&path)?;
         self.dir.note_log_start_offset(self.name(), offset)?;

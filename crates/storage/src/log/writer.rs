@@ -165,7 +165,7 @@ impl Log {
     /// Returns the log as its compaction needs it. The compaction runs without the lock on the log.
     pub fn compaction(&self) -> Compaction {
         let (reader, dir, config) = (self.reader(), Arc::clone(&self.dir), Arc::clone(&self.config));
-        Compaction { reader, dir, config, last_batches: self.producers.last_batches() }
+        Compaction { reader, dir, config, last_batches: self.producers.last_batches(), keeps_deletions: false }
     }
 
     /// Returns the log as checks and repairs of its old segments need it. They run without the lock on the log.

@@ -12,7 +12,8 @@ use std::io;
 
 use super::listing::Listing;
 use super::opening::OpeningLog;
-use super::quarantine::{self, crc_of};
+use super::quarantine;
+use crate::retire::keep::crc_of;
 use crate::segment::{Damage, Segment};
 use crate::{checkpoint, files};
 

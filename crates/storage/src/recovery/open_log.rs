@@ -20,7 +20,7 @@ pub(crate) fn store_damage(dir: &LogDir, config: &LogConfig, segment: &Segment, 
 /// Returns a free path in the directory `quarantine` for the segment's file of batches. Creates that directory durably.
 pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segment) -> io::Result<PathBuf> {
     let opened = opened(dir, config, segment);
-    quarantine::free_name(opened, &quarantine::dir(opened)?, segment.base_offset)
+    quarantine::free_name(opened, segment.base_offset)
 }
 
 /// Moves the segment's file of batches durably to `kept`, a path in the directory `quarantine`, and removes the list of its damage. The

@@ -9,13 +9,14 @@
 
 use std::io;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use host::{File, Open};
-use record::{Offset, crc32c};
+use host::File;
+use record::Offset;
 
 use super::opening::OpeningLog;
 use crate::files;
+use crate::retire::keep::{Keep, numbered};
 
 /// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that readers
 /// no longer get. Does nothing if the same bytes were copied before.
@@ -23,38 +24,9 @@ pub(super) fn copy(opening: OpeningLog<'_>, log: &File, segment: Offset, range: 
     if range.is_empty() {
         return Ok(());
     }
-    let len = range.end - range.start;
-    let crc = crc_of(log, range.start, len)?;
-    let dir = dir(opening)?;
-    let stem = format!("{:020}-{}-{len}", segment.0, range.start);
-    for attempt in 1.. {
-        let path = dir.join(numbered(&stem, attempt));
-        if !opening.disk().exists(&path)? {
-            return write(opening, log, &range, &dir, &path);
-        }
-        let there = opening.disk().open(&path, Open::Read)?;
-        if there.len()? == u64::from(len) && crc_of(&there, 0, len)? == crc {
-            return Ok(());
-        }
-    }
-    unreachable!("a directory holds fewer than 2^32 names")
-}
-
-/// Writes the bytes of a segment at the positions `range` to the file `path` in the directory `quarantine`, which keeps bytes
-/// that readers no longer get. The file gets its name only when it is complete.
-fn write(opening: OpeningLog<'_>, log: &File, range: &Range<u32>, dir: &Path, path: &Path) -> io::Result<()> {
-    let temporary = dir.join("copy.tmp");
-    let file = opening.disk().open(&temporary, Open::Create)?;
-    file.set_len(0)?;
-    let mut written = 0;
-    for_each_piece(log, range.start, range.end - range.start, |piece| {
-        file.write_all_at(piece, written)?;
-        written += piece.len() as u64;
-        Ok(())
-    })?;
-    file.sync_all()?;
-    opening.disk().rename(&temporary, path)?;
-    opening.disk().sync_dir(dir)
+    let stem = format!("{:020}-{}-{}", segment.0, range.start, range.end - range.start);
+    let keep = Keep::quarantine(opening.disk(), opening.path)?;
+    keep.copy_as(opening.disk(), log, range, |attempt| numbered(&stem, attempt))
 }
 
 /// Moves the file of batches of a segment, durably, to the directory `quarantine`, which keeps bytes that readers no longer get.
@@ -74,64 +46,15 @@ pub(super) fn take(opening: OpeningLog<'_>, segment: Offset) -> io::Result<u64> 
     if bytes == 0 {
         opening.disk().remove_file(&log)?;
     } else {
-        let dir = dir(opening)?;
-        opening.disk().rename(&log, &free_name(opening, &dir, segment)?)?;
-        opening.disk().sync_dir(&dir)?;
+        let keep = Keep::quarantine(opening.disk(), opening.path)?;
+        opening.disk().rename(&log, &keep.free_name(opening.disk(), segment)?)?;
+        opening.disk().sync_dir(&keep.dir)?;
     }
     opening.disk().sync_dir(opening.path)?;
     Ok(bytes)
 }
 
-pub(super) fn free_name(opening: OpeningLog<'_>, dir: &Path, segment: Offset) -> io::Result<PathBuf> {
-    let stem = format!("{:020}", segment.0);
-    for attempt in 1.. {
-        let path = dir.join(format!("{}.{}", numbered(&stem, attempt), files::LOG));
-        if !opening.disk().exists(&path)? {
-            return Ok(path);
-        }
-    }
-    unreachable!("a directory holds fewer than 2^32 names")
+/// Returns a free path for a whole segment in the directory `quarantine/<log>`, and creates that directory durably.
+pub(super) fn free_name(opening: OpeningLog<'_>, segment: Offset) -> io::Result<PathBuf> {
+    Keep::quarantine(opening.disk(), opening.path)?.free_name(opening.disk(), segment)
 }
-
-fn numbered(stem: &str, attempt: u32) -> String {
-    if attempt == 1 { stem.to_owned() } else { format!("{stem}.{attempt}") }
-}
-
-/// Returns the directory `quarantine/<log>`, which keeps bytes of this log that readers no longer get, and creates it durably.
-pub(super) fn dir(opening: OpeningLog<'_>) -> io::Result<PathBuf> {
-    let name = opening.path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
-    let quarantine = opening.dir.path().join(QUARANTINE);
-    let dir = quarantine.join(name);
-    if !opening.disk().exists(&dir)? {
-        opening.disk().create_dir_all(&dir)?;
-        opening.disk().sync_dir(&quarantine)?;
-        opening.disk().sync_dir(opening.dir.path())?;
-    }
-    Ok(dir)
-}
-
-/// Returns a checksum of `len` bytes of a segment: that of the checksums of its pieces, so that no more than one piece is in
-/// memory.
-pub(super) fn crc_of(log: &File, position: u32, len: u32) -> io::Result<u32> {
-    let mut sums = Vec::new();
-    for_each_piece(log, position, len, |piece| {
-        sums.extend_from_slice(&crc32c(piece).to_be_bytes());
-        Ok(())
-    })?;
-    Ok(crc32c(&sums))
-}
-
-fn for_each_piece(log: &File, position: u32, len: u32, mut see: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
-    let mut piece = vec![0; len.min(PIECE_LEN) as usize];
-    let mut at = 0;
-    while at < len {
-        let piece = &mut piece[..(len - at).min(PIECE_LEN) as usize];
-        log.read_exact_at(piece, u64::from(position) + u64::from(at))?;
-        see(piece)?;
-        at += piece.len() as u32;
-    }
-    Ok(())
-}
-
-const QUARANTINE: &str = "quarantine";
-const PIECE_LEN: u32 = 1 << 20;

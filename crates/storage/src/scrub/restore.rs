@@ -97,6 +97,7 @@ fn filter<'m>(run: &RepairRun<'_>, last_batches: &'m LastBatches, mapped: &'m Ma
         mapped,
         now: run.now,
         delete_retention_ms: run.delete_retention_ms,
+        keeps_deletions: false,
         last_batches,
         end: Offset(i64::MAX),
         transactions: SeenTransactions::default(),

@@ -4,6 +4,7 @@ use std::sync::mpsc;
 use config::TopicConfig;
 use host::sim::{Failure, Fault, OpKind};
 use host::{Disk, Open, Pool, SimDisk};
+use storage::LastStop;
 
 use super::*;
 use crate::followers::testing::{NOW, OTHER, Replica};
@@ -15,7 +16,7 @@ fn bounds(leader: &Replica) -> LeaderBounds {
 }
 
 /// Copies everything from `leader` that the follower lacks.
-fn copy(follower: &Replica, leader: &Replica) -> Result<Vec<PathBuf>, CopyError> {
+fn copy(follower: &Replica, leader: &Replica) -> Result<Removed, CopyError> {
     let from = follower.fetch_from().expect("the node follows");
     follower.append_copies(&from, &leader.records(from.end), bounds(leader), NOW)
 }
@@ -185,6 +186,7 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
         let truncated = follower.realign(LeaderEpoch(1), Offset(start), Offset(end)).unwrap();
         assert_eq!((truncated.from, truncated.to), (Offset(4), Offset(log_end)));
         assert_eq!(truncated.lost_committed, lost_committed);
+        assert_eq!(truncated.removed.quarantined.is_some(), lost_committed);
         assert_eq!((follower.log_start_offset(), follower.end()), (Offset(log_start), Offset(log_end)));
         assert_eq!(follower.truncations(), u64::from(log_end != 4));
     }
@@ -219,6 +221,75 @@ fn a_damaged_replica_is_copied_from_the_damage_on_once_nobody_relies_on_it() {
         follower.drop_damage(&assignment, BrokerId(THIS));
         assert_eq!(follower.end(), Offset(end), "{isr:?}");
     }
-    copy(&follower, &leader).unwrap();
+    assert!(has_previous(&sim), "the leader may lack the records behind the damage");
+    assert_eq!(copy(&follower, &leader).unwrap().quarantined, None);
     assert_eq!(follower.records(Offset(0)), leader.records(Offset(0)));
+    assert!(!has_previous(&sim));
+}
+
+fn has_previous(sim: &SimDisk) -> bool {
+    Disk::sim(sim.clone()).exists(Path::new("/data/t-0/previous")).unwrap()
+}
+
+#[test]
+fn records_that_may_be_committed_go_to_quarantine() {
+    use LastStop::{Clean, ProcessCrash};
+    // The log ends at 6, and the follower knows that the records below 2 are committed.
+    for (stops, to, is_kept) in [
+        (&[][..], 2, false),
+        (&[], 0, true),
+        (&[Clean], 2, false),
+        (&[Clean], 0, true),
+        (&[ProcessCrash], 4, true),
+        (&[Clean, ProcessCrash], 4, true),
+        (&[Clean, ProcessCrash, Clean, Clean], 4, true),
+    ] {
+        let (sim, leader) = (SimDisk::new(), Replica::leading(&[1, 1, 1]));
+        let mut follower = Replica::new(&sim, TopicConfig::default(), Pool::inline());
+        follower.follow(1);
+        let bounds = LeaderBounds { high_watermark: Offset(2), log_start: Offset(0) };
+        follower.append_copies(&follower.fetch_from().unwrap(), &leader.records(Offset(0)), bounds, NOW).unwrap();
+        for stop in stops {
+            follower = follower.restarted(&sim, *stop, 1);
+        }
+        follower.follow(2);
+        let leaders = EpochEnd { epoch: LeaderEpoch(1), end: Offset(to) };
+        let kept = follower.truncate_diverging(LeaderEpoch(2), leaders).unwrap().removed.quarantined;
+        let kept = kept.map(|dir| Disk::sim(sim.clone()).read(&dir.join(format!("{to:020}.log"))).unwrap());
+        assert_eq!(kept, is_kept.then(|| leader.records(Offset(to))), "{stops:?} {to}");
+        assert_eq!(follower.end(), Offset(to));
+    }
+}
+
+/// The leader refuses a follower with a later epoch than its own, whether its log is longer or shorter.
+#[test]
+fn records_of_epochs_that_the_metadata_has_lost_go_to_quarantine() {
+    for leaders_end in [3, 20] {
+        let follower = Replica::leading(&[1, 2, 5]);
+        follower.follow(2);
+        let truncated = follower.realign(LeaderEpoch(2), Offset(0), Offset(leaders_end)).unwrap();
+        assert!(truncated.removed.quarantined.is_some());
+        assert_eq!(follower.end(), Offset(2));
+    }
+}
+
+#[test]
+fn a_follower_of_a_compacted_topic_begins_anew_at_a_gap_and_then_passes_it() {
+    let (sim, leader) = (SimDisk::new(), Replica::leading(&[1, 1, 1, 1]));
+    let mut topic = TopicConfig::default();
+    topic.cleanup.compacts = true;
+    let follower = Replica::new(&sim, topic, Pool::inline());
+    follower.follow(1);
+    let records = leader.records(Offset(0));
+    let batches: Vec<&[u8]> = records.chunks(records.len() / 4).collect();
+    // The high watermark of a leader that has just started says nothing about how far the copy is.
+    let bounds = LeaderBounds { high_watermark: Offset(0), log_start: Offset(0) };
+    let append = |index: usize| {
+        let removed = follower.append_copies(&follower.fetch_from().unwrap(), batches[index], bounds, NOW).unwrap();
+        (removed.is_copied_anew, follower.end().0, has_previous(&sim))
+    };
+    assert_eq!([append(0), append(1)], [(false, 2, false), (false, 4, false)]);
+    assert_eq!(append(3), (true, 0, true));
+    assert_eq!([append(0), append(3)], [(false, 2, true), (false, 8, false)]);
+    assert_eq!(follower.records(Offset(0)), [batches[0], batches[3]].concat());
 }

@@ -1,0 +1,154 @@
+//! Keeps batches that leave a log, in a directory beside it.
+//!
+//! ```text
+//! <log dir>/quarantine/<log>/<first offset>.log      until an operator removes the file
+//! <log dir>/<log>/previous/<first offset>.log        until the log has copied the records again
+//! ```
+//!
+//! Each file has whole batches, like a segment. If other bytes already have the name, a number follows the offset:
+//! `.2`.
+
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use host::{Disk, File, Open};
+use record::{Offset, crc32c};
+
+use crate::files;
+
+const QUARANTINE: &str = "quarantine";
+const PIECE_LEN: u32 = 1 << 20;
+
+/// A directory that takes the batches which a truncation removes.
+#[derive(Clone, Debug)]
+pub(crate) struct Keep {
+    /// The directory, which exists durably.
+    pub(crate) dir: PathBuf,
+    /// The offset from which the directory has all records already. Segments that begin there or later are not kept.
+    pub(crate) has_from: Offset,
+}
+
+impl Keep {
+    /// Returns the directory `quarantine/<log>` for the log in the directory `log`, and creates it durably.
+    pub(crate) fn quarantine(disk: &Disk, log: &Path) -> io::Result<Keep> {
+        let (Some(log_dir), Some(name)) = (log.parent(), log.file_name()) else {
+            return Err(io::ErrorKind::InvalidInput.into());
+        };
+        let quarantine = log_dir.join(QUARANTINE);
+        let dir = quarantine.join(name);
+        disk.create_dir_all(&dir)?;
+        // Also if the directory was there: a process may have died between its creation and these syncs.
+        disk.sync_dir(&quarantine)?;
+        disk.sync_dir(log_dir)?;
+        Ok(Keep { dir, has_from: Offset(i64::MAX) })
+    }
+
+    /// Moves `path`, a file with the batches from `first` on, here. Its new name is durable then, and the caller syncs
+    /// the old directory. Returns `false`, and changes nothing, if the file has nothing to keep.
+    pub(crate) fn take(&self, disk: &Disk, path: &Path, first: Offset) -> io::Result<bool> {
+        if first >= self.has_from || disk.metadata_len(path)? == 0 {
+            return Ok(false);
+        }
+        disk.open(path, Open::ReadWrite)?.sync_data()?;
+        disk.rename(path, &self.free_name(disk, first)?)?;
+        disk.sync_dir(&self.dir)?;
+        Ok(true)
+    }
+
+    /// Copies the batches of `log` at the positions `range`, which begin with the offset `first`, durably.
+    pub(crate) fn copy(&self, disk: &Disk, log: &File, first: Offset, range: Range<u32>) -> io::Result<()> {
+        if first >= self.has_from {
+            return Ok(());
+        }
+        self.copy_as(disk, log, range, |attempt| segment_name(first, attempt))
+    }
+
+    /// Copies the bytes of `log` at the positions `range` durably, unless the same bytes were copied before. `name`
+    /// returns the name of the file for each attempt to find a free one, from 1 on.
+    pub(crate) fn copy_as(
+        &self,
+        disk: &Disk,
+        log: &File,
+        range: Range<u32>,
+        name: impl Fn(u32) -> String,
+    ) -> io::Result<()> {
+        if range.is_empty() {
+            return Ok(());
+        }
+        let len = range.end - range.start;
+        for attempt in 1.. {
+            let path = self.dir.join(name(attempt));
+            if !disk.exists(&path)? {
+                return self.write(disk, log, &range, &path);
+            }
+            let there = disk.open(&path, Open::Read)?;
+            if there.len()? == u64::from(len) && crc_of(&there, 0, len)? == crc_of(log, range.start, len)? {
+                return disk.sync_dir(&self.dir);
+            }
+        }
+        unreachable!("a directory holds fewer than 2^32 names")
+    }
+
+    /// Returns a path in the directory that no file has, for the batches from `first` on.
+    pub(crate) fn free_name(&self, disk: &Disk, first: Offset) -> io::Result<PathBuf> {
+        for attempt in 1.. {
+            let path = self.dir.join(segment_name(first, attempt));
+            if !disk.exists(&path)? {
+                return Ok(path);
+            }
+        }
+        unreachable!("a directory holds fewer than 2^32 names")
+    }
+
+    /// Writes the bytes of `log` at the positions `range` to the file `path`, which gets its name only when it is
+    /// complete.
+    fn write(&self, disk: &Disk, log: &File, range: &Range<u32>, path: &Path) -> io::Result<()> {
+        let temporary = self.dir.join("copy.tmp");
+        let file = disk.open(&temporary, Open::Create)?;
+        file.set_len(0)?;
+        let mut written = 0;
+        let copied = for_each_piece(log, range.start, range.end - range.start, |piece| {
+            file.write_all_at(piece, written)?;
+            written += piece.len() as u64;
+            Ok(())
+        });
+        // A part of a copy must not keep a disk full.
+        copied.inspect_err(|_| _ = disk.remove_file(&temporary))?;
+        file.sync_all()?;
+        disk.rename(&temporary, path)?;
+        disk.sync_dir(&self.dir)
+    }
+}
+
+fn segment_name(first: Offset, attempt: u32) -> String {
+    format!("{}.{}", numbered(&format!("{:020}", first.0), attempt), files::LOG)
+}
+
+/// Returns `stem` with the number of the attempt to find a free name, unless that is the first one.
+pub(crate) fn numbered(stem: &str, attempt: u32) -> String {
+    if attempt == 1 { stem.to_owned() } else { format!("{stem}.{attempt}") }
+}
+
+/// Returns a checksum of `len` bytes of a segment: that of the checksums of its pieces, so that no more than one piece
+/// is in memory.
+pub(crate) fn crc_of(log: &File, position: u32, len: u32) -> io::Result<u32> {
+    let mut sums = Vec::new();
+    for_each_piece(log, position, len, |piece| {
+        sums.extend_from_slice(&crc32c(piece).to_be_bytes());
+        Ok(())
+    })?;
+    Ok(crc32c(&sums))
+}
+
+fn for_each_piece(log: &File, position: u32, len: u32, mut see: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+    let mut piece = vec![0; len.min(PIECE_LEN) as usize];
+    let mut at = 0;
+    while at < len {
+        let piece = &mut piece[..(len - at).min(PIECE_LEN) as usize];
+        log.read_exact_at(piece, u64::from(position) + u64::from(at))?;
+        see(piece)?;
+        at += piece.len() as u32;
+    }
+    Ok(())
+}
