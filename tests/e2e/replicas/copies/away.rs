@@ -81,10 +81,14 @@ fn a_replica_that_has_missed_tombstones_and_markers_brings_nothing_back() {
     assert!(nodes.node_mut(away).stop().success());
     produce(keyed("deleted", None));
     writer.abort();
+    // The last batch of a producer stays, and so does the marker behind it.
+    writer.write(&topic, 0, &[keyed("kept", Some("newer"))]);
+    writer.commit();
     let deadline = Instant::now() + PATIENCE;
     let is_compacted = |id: i32| {
         let all = open(&nodes, id).fetch_all(&topic, 0);
-        !batch::split(&all).into_iter().any(is_marker) && !all.windows(7).any(|bytes| bytes == b"deleted")
+        let markers = batch::split(&all).into_iter().filter(|batch| is_marker(batch)).count();
+        markers == 1 && !all.windows(7).any(|bytes| bytes == b"deleted")
     };
     while !is_compacted(leader) {
         assert!(Instant::now() < deadline, "the tombstone or the marker stays");
