@@ -10,9 +10,9 @@ use super::elections::Restart;
 use super::partition_change::{self, ReplicaDefaults, Rules};
 use super::{elections, eligible_leaders};
 use crate::records::{
-    BrokerRegistrationChangeRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
+    BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
 };
-use crate::{Broker, Image, Record, Refusal, directory};
+use crate::{Broker, ConfigResource, Image, Record, Refusal, directory};
 
 /// A request to register a broker that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -259,8 +259,12 @@ pub(super) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Dec
             first.index
         )));
     }
+    // The cordon of a drain must not pass to the next node with this id.
+    const CORDONED: &str = "cordoned.log.dirs";
+    let cordon = image.broker_configs(id).and_then(|configs| configs.value(CORDONED));
+    let uncordon = cordon.map(|_| ConfigRecord::new(&ConfigResource::Broker(id), CORDONED, None).into());
     let record = UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch };
-    Ok(Decision { records: vec![record.into()], reply: () })
+    Ok(Decision { records: uncordon.into_iter().chain([record.into()]).collect(), reply: () })
 }
 
 /// Returns the record that changes the registration of `broker` as `set` says.

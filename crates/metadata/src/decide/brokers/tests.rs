@@ -166,6 +166,15 @@ fn only_a_broker_without_partitions_is_removed() {
 }
 
 #[test]
+fn the_cordon_of_a_broker_ends_with_its_removal() {
+    let (id, key) = (BrokerId(2), "cordoned.log.dirs");
+    let cordon = ConfigRecord::new(&ConfigResource::Broker(id), key, Some("*".into()));
+    let image = crate::testing::after(&brokers(&[1], &[2]), vec![cordon.into()]);
+    let removed = committed(&image, &unregister(&image, &UnregisterBroker { id }).unwrap());
+    assert_eq!(removed.broker_configs(id).and_then(|configs| configs.value(key)), None);
+}
+
+#[test]
 fn a_cluster_gets_eligible_leaders_with_its_second_broker() {
     let supports = |id, max| RegisterBroker {
         features: vec![range("metadata.version", 7, 30), range("eligible.leader.replicas.version", 0, max)],
