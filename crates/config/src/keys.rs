@@ -27,6 +27,8 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
+use metadata::decide::AlterConfigs;
+
 use crate::key::{Key, KeyInfo, Scope};
 use crate::reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
 use crate::replication::{FOLLOWER_RATE, LEADER_RATE};
@@ -67,7 +69,8 @@ pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &["group.consumer.assignment.
 
 /// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log cleaner and of
 /// connections, and those that set defaults of topics, are not in this list.
-const OBEYED_AT_RUN_TIME: &[&str] = &[cordon::KEY, LEADER_RATE, FOLLOWER_RATE, own::SCRUB_INTERVAL];
+const OBEYED_AT_RUN_TIME: &[&str] =
+    &[cordon::KEY, LEADER_RATE, FOLLOWER_RATE, own::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
 
 /// The name of the configuration key for the time after which a log forgets an inactive idempotent producer. Topics have no key
 /// for it.

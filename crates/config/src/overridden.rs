@@ -120,7 +120,11 @@ mod tests {
             ("log.retention.hours=1", &[(all, retention, "3600000")], &[]),
             ("log.retention.hours=1\nlog.retention.ms=5", &[(all, retention, "5")], &[]),
             ("cordoned.log.dirs=*", &[(own, "cordoned.log.dirs", "")], &["--broker 1 --set 'cordoned.log.dirs=*'"]),
-            ("ssl.key.password=a", &[(own, "ssl.key.password", "b")], &[]),
+            (
+                "listeners=SSL://127.0.0.1:9093\nssl.keystore.location=k\nssl.key.password=a",
+                &[(own, "ssl.key.password", "b")],
+                &[],
+            ),
             (
                 "transaction.state.log.min.isr=1",
                 &[(topic, min, "2")],

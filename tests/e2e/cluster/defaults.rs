@@ -52,6 +52,9 @@ fn topics_get_three_replicas_of_which_two_must_be_in_sync_also_while_a_node_is_s
     let choice = ["config", "alter", "--broker-defaults", "--set", "min.insync.replicas=1"];
     output_of(&mut ottla(&nodes[0], &choice), b"");
     assert_eq!(shown(&nodes[0], &["topic", "create", "chosen"])["min_insync_replicas"], 1);
+    let back = ["config", "alter", "--broker-defaults", "--set", "ottla.auto.min.insync.replicas=true"];
+    output_of(&mut ottla(&nodes[0], &back), b"");
+    assert_eq!(shown(&nodes[0], &["topic", "create", "again"])["min_insync_replicas"], 2);
 }
 
 #[test]
