@@ -10,6 +10,7 @@ mod failover;
 mod faults;
 mod full;
 mod groups;
+mod guide;
 pub mod history;
 mod liveness;
 pub mod load;

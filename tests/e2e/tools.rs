@@ -19,6 +19,12 @@ pub fn available(program: &Path, proof: &[&str]) -> bool {
     works
 }
 
+/// Notes on stderr that a test can't run on this machine, and why. Panics with `CI=true`.
+pub fn cannot_run(reason: &str) {
+    assert!(std::env::var("CI").as_deref() != Ok("true"), "the test can't run here: {reason}");
+    eprintln!("skipped: {reason}");
+}
+
 /// Returns the path of the Python that has the client libraries.
 pub fn python() -> PathBuf {
     let installed = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/foreign/python/bin/python");

@@ -2,6 +2,7 @@
 
 mod answers;
 mod drain;
+mod elect;
 mod node;
 mod overview;
 mod problems;
@@ -63,6 +64,9 @@ enum Command {
     /// Remove a node that was stopped for good and has no partitions
     #[command(after_help = "Example:\n  ottla cluster remove 3")]
     Remove(remove::Args),
+    /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
+    #[command(after_help = elect::EXAMPLES)]
+    Elect(elect::Args),
     /// Continue with a single controller after most of the others are lost for good; runs on the stopped node's machine
     #[command(after_help = recover::EXAMPLE)]
     Recover(recover::Args),
@@ -87,6 +91,7 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
         (Command::Drain(args), _) => drain::run(&args, &client.admin(), output).await,
+        (Command::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
         (Command::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),
         (_, QuorumState::Untold(error)) => Err(error.into()),

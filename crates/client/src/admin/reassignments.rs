@@ -118,6 +118,27 @@ impl Admin {
         partitions: Option<&[TopicPartition]>,
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
         const PREFERRED: i8 = 0;
+        self.elect_leaders(PREFERRED, partitions).await
+    }
+
+    /// Gives each partition without a leader one, or all such partitions with `None`, even if records are lost that only absent
+    /// replicas have. Returns a result for each partition; ELIGIBLE_LEADERS_NOT_AVAILABLE for one without a live replica.
+    ///
+    /// # Errors
+    /// The cluster refused the whole request, or nobody responded.
+    pub async fn elect_unclean_leaders(
+        &self,
+        partitions: Option<&[TopicPartition]>,
+    ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
+        const UNCLEAN: i8 = 1;
+        self.elect_leaders(UNCLEAN, partitions).await
+    }
+
+    async fn elect_leaders(
+        &self,
+        election_type: i8,
+        partitions: Option<&[TopicPartition]>,
+    ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
         let by_topic = partitions.map(|partitions| {
             let mut by_topic: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
             for partition in partitions {
@@ -126,8 +147,7 @@ impl Admin {
             let topics = by_topic.into_iter();
             topics.map(|(topic, partitions)| TopicPartitions { topic, partitions: partitions.into() }).collect()
         });
-        let request =
-            ElectLeadersRequest { election_type: PREFERRED, topic_partitions: by_topic, timeout_ms: self.timeout_ms() };
+        let request = ElectLeadersRequest { election_type, topic_partitions: by_topic, timeout_ms: self.timeout_ms() };
         let frame = self.client.call_any(&request).await?;
         let response = frame.read::<ElectLeadersResponse<'_>>()?;
         Refusal::check(response.error_code, || "the election of leaders".to_owned())?;

@@ -1,6 +1,6 @@
 //! Everything that is wrong with a cluster, each in a sentence with its remedy. `ottla cluster --check` fails on any.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::{BrokerId, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
@@ -72,11 +72,12 @@ pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -
         false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
     };
     let found = [
-        (count(&|one| !is_led(one) && !all_run(one)), "no broker leads", format!(": {remedy}")),
+        (count(&|one| !is_led(one) && !one.replicas.iter().any(runs)), "no broker leads", format!(": {remedy}")),
         (
             count(&|one| !is_led(one) && all_run(one)),
             "no broker leads",
-            " although the nodes run, because a disk failed or was replaced: bring it back, or delete the topics"
+            " although the nodes run: wait if one is starting. If a disk failed or was replaced, bring it back, or go \
+             on without its records with `ottla cluster elect`"
                 .to_owned(),
         ),
         (
@@ -91,7 +92,28 @@ pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -
         ),
     ];
     let found = found.into_iter().filter(|(count, ..)| *count > 0);
-    found.map(|(count, before, after)| format!("{before} {}{after}", plural(count as u64, "partition"))).collect()
+    let found = found.map(|(count, before, after)| format!("{before} {}{after}", plural(count as u64, "partition")));
+    waiting(topics, runs).into_iter().chain(found).collect()
+}
+
+/// Describes the partitions that have no leader although some of their replicas run: they wait for the others.
+fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String> {
+    let is_waiting = |one: &&Partition| {
+        one.leader == BrokerId::NONE && one.replicas.iter().any(&runs) && !one.replicas.iter().all(&runs)
+    };
+    let waiting: Vec<&Partition> = topics.iter().flat_map(|topic| &topic.partitions).filter(is_waiting).collect();
+    let absent: BTreeSet<&BrokerId> = waiting.iter().flat_map(|one| &one.replicas).filter(|id| !runs(id)).collect();
+    let ids: Vec<String> = absent.iter().map(ToString::to_string).collect();
+    let (nodes, them) = if ids.len() == 1 { ("node", "it") } else { ("nodes", "them") };
+    let wait = if waiting.len() == 1 { "waits" } else { "wait" };
+    (!waiting.is_empty()).then(|| {
+        format!(
+            "{} {wait} for {nodes} {}, which may have records that the running nodes lack: start {them}, or go on \
+             without these records with `ottla cluster elect`",
+            plural(waiting.len() as u64, "partition"),
+            ids.join(", ")
+        )
+    })
 }
 
 /// A setting that is not in force, with the nodes that were started with it.
@@ -191,7 +213,7 @@ mod tests {
         assert_begin(&found(State::Running, 1, &[1, 2], 0), &[]);
         assert_begin(&found(State::Running, 1, &[1], 0), &[&format!("{out_of_sync}: wait")]);
         assert_begin(&found(State::Down, 1, &[1], 1), &["too few replicas", &format!("{out_of_sync}: start")]);
-        assert_begin(&found(State::Down, -1, &[2], 0), &["no broker leads 1 partition: start the nodes"]);
+        assert_begin(&found(State::Down, -1, &[2], 0), &["1 partition waits for node 2, which may have records"]);
         assert_begin(&found(State::Running, -1, &[2], 0), &["no broker leads 1 partition although the nodes run"]);
     }
 }
