@@ -4,8 +4,8 @@
 //! lost records of it, or if its log is shorter than before. A killed process on a machine that kept running has lost none, and a power
 //! failure takes none from a topic with `flush.messages=1`.
 //!
-//! The next process must not vouch for a doubtful replica either. So the log directories note the broker's epoch only while there is
-//! none, and the controllers rely on a crashed broker only if it names the epoch of its last registration.
+//! The next process must not vouch for a doubtful replica either, so each log directory has a note with the doubts. The note also has
+//! the broker's epoch: the controllers rely on a crashed broker only if it names the epoch of its last registration.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -97,7 +97,7 @@ impl Integrity {
                 }
                 let name = format!("{}-{index}", topic.name);
                 let place = self.dirs.iter().find(|last| !last.dir.failed() && last.dir.has(&name).unwrap_or(false));
-                match place.filter(|last| last.has_kept(topic.id)) {
+                match place.filter(|last| last.has_kept((topic.id, index))) {
                     Some(last) => {
                         let committed = last.dir.high_watermark(&name).ok().flatten().unwrap_or_default();
                         self.expected.insert((topic.id, index), (name, committed));
@@ -106,43 +106,39 @@ impl Integrity {
                 }
             }
         }
-        self.void_if_doubtful();
+        self.note(image, self.noted_synced());
     }
 
     /// Finds the replicas whose logs were opened shorter than they were, or not at all. `view` is the first one with the logs.
     pub fn after_opening(&mut self, view: &View) {
+        if self.expected.is_empty() {
+            return;
+        }
         for (key @ (topic, index), (name, committed)) in std::mem::take(&mut self.expected) {
             let open = view.topic_by_id(topic).and_then(|hosted| hosted.open_partition(index));
             if open.is_none_or(|open| open.dir().has_cut(&name) || open.reader().end().offset < committed) {
                 self.doubts.lock().insert(key);
             }
         }
-        self.void_if_doubtful();
+        self.note(view.image(), self.noted_synced());
     }
 
     /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings change.
     pub fn before_settings(&mut self, synced: &SyncedTopics) {
         if let Some(noted) = &self.noted {
-            self.note(ReplicasNote { synced: noted.synced.intersection(synced), ..*noted });
+            self.store(ReplicasNote { synced: noted.synced.intersection(synced), ..noted.clone() });
         }
     }
 
-    /// Forgets the doubts that no partition of `image` depends on any more, and notes the broker's epoch if none is left. `synced` are
-    /// the topics whose logs are on disk up to their high watermarks.
+    /// Forgets the doubts that no partition of `image` depends on any more, and renews the notes. `synced` are the topics whose logs
+    /// are on disk up to their high watermarks.
     pub fn update(&mut self, image: &Image, synced: SyncedTopics) {
         let is_relied_on = |(topic, index): &PartitionKey| {
             let partition = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index));
             partition.is_some_and(|partition| self.is_relied_on(partition))
         };
-        let mut doubts = self.doubts.lock();
-        doubts.retain(is_relied_on);
-        let is_trusted = doubts.is_empty();
-        drop(doubts);
-        // A single broker has nobody to compare its logs with, and saves the syncs.
-        let has_others = image.brokers().nth(1).is_some();
-        if let Some(own) = image.broker(self.broker).filter(|_| is_trusted && has_others) {
-            self.note(ReplicasNote { broker_epoch: own.epoch, synced });
-        }
+        self.doubts.lock().retain(is_relied_on);
+        self.note(image, synced);
     }
 
     /// Returns whether the metadata say that this broker had all committed records of `partition`, although it does not copy or lead
@@ -152,13 +148,20 @@ impl Integrity {
         partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync
     }
 
-    fn void_if_doubtful(&mut self) {
-        if !self.doubts.lock().is_empty() {
-            self.note(ReplicasNote::VOID);
+    fn noted_synced(&self) -> SyncedTopics {
+        self.noted.as_ref().map(|note| note.synced.clone()).unwrap_or_default()
+    }
+
+    fn note(&mut self, image: &Image, synced: SyncedTopics) {
+        // A single broker has nobody to compare its logs with, and saves the syncs.
+        let has_others = image.brokers().nth(1).is_some();
+        if let Some(own) = image.broker(self.broker).filter(|_| has_others) {
+            let doubtful = self.doubts.lock().clone();
+            self.store(ReplicasNote { broker_epoch: own.epoch, synced, doubtful });
         }
     }
 
-    fn note(&mut self, note: ReplicasNote) {
+    fn store(&mut self, note: ReplicasNote) {
         if self.noted.as_ref() != Some(&note) {
             self.dirs.iter().for_each(|last| last.dir.store_replicas_note(&note));
             self.noted = Some(note);
@@ -167,10 +170,10 @@ impl Integrity {
 }
 
 impl LastUse {
-    /// Returns whether the directory has all records of a topic that it had when its replicas were in sync.
-    fn has_kept(&self, topic: TopicId) -> bool {
+    /// Returns whether the directory has all records of a partition that it had when the replica was in sync.
+    fn has_kept(&self, key @ (topic, _): PartitionKey) -> bool {
         match (self.stop, &self.note) {
-            (_, Some(note)) if note.broker_epoch < 0 => false,
+            (_, Some(note)) if note.broker_epoch < 0 || note.doubtful.contains(&key) => false,
             (LastStop::Clean, _) | (LastStop::ProcessCrash, Some(_)) => true,
             (LastStop::PowerFailure, Some(note)) => note.synced.contains(topic),
             (LastStop::Unknown, _) | (_, None) => false,

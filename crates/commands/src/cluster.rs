@@ -90,7 +90,7 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     // From here on the client may use all brokers, so that a long drain survives the restart of one.
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
-        (Command::Drain(args), _) => drain::run(&args, &client.admin(), output).await,
+        (Command::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
         (Command::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
         (Command::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),

@@ -214,9 +214,15 @@ impl Cluster {
     #[track_caller]
     fn assert_works(&mut self) {
         self.write();
-        let mut read: Vec<String> = self.ottla(&["consume", TOPIC]).lines().map(str::to_owned).collect();
-        read.sort_unstable();
-        assert_eq!(read, self.acknowledged);
+        let deadline = Instant::now() + PATIENCE;
+        // A consumer that reaches a deposed leader gets only the older records.
+        loop {
+            let mut read: Vec<String> = self.ottla(&["consume", TOPIC]).lines().map(str::to_owned).collect();
+            read.sort_unstable();
+            if read.len() >= self.acknowledged.len() || Instant::now() >= deadline {
+                return assert_eq!(read, self.acknowledged);
+            }
+        }
     }
 
     /// Asserts that the cluster gets healthy without help, works, and has the same bytes on all replicas.

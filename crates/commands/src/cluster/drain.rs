@@ -7,6 +7,7 @@ use client::{
 };
 use serde_json::json;
 
+use super::answers::Answers;
 use crate::failure::{Failure, Kind};
 use crate::moves;
 use crate::output::Output;
@@ -40,12 +41,14 @@ pub struct Args {
 }
 
 /// Empties the node, or cancels that.
-pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &Args, admin: &Admin, answers: &Answers, output: Output) -> Result<(), Failure> {
     let id = BrokerId(args.node);
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
-    let Some(node) = known else {
+    let Some(mut node) = known else {
         return Err(Failure::of(Kind::Existence, format!("the cluster has no node {id}")));
     };
+    // A dead node is fenced only when its session has ended.
+    node.is_fenced |= answers.is_silent(id);
     if args.cancel { cancel(&node, admin, output).await } else { drain(&node, args.no_wait, admin, output).await }
 }
 
@@ -133,7 +136,10 @@ impl Plan {
         }
         if leaving.is_empty() && targets.is_empty() && alone > 0 {
             let alone = plural(alone, "partition");
-            let text = format!("no other replica of {alone} is in sync: start node {id} again, or delete the topics");
+            let text = format!(
+                "no other replica of {alone} is in sync: start node {id} again, go on without its records with \
+                 `ottla cluster elect`, or delete the topics"
+            );
             return Err(Failure::failed(text));
         }
         Ok(Plan { leaving, targets })

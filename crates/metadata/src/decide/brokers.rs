@@ -31,8 +31,7 @@ pub struct RegisterBroker {
     pub log_dirs: Vec<Uuid>,
     /// The epoch of the broker's last registration if its last process stopped in order; otherwise -1 (KIP-966).
     pub previous_epoch: i64,
-    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise -1. A broker
-    /// notes none while it knows that a replica on which a partition relies may have lost records.
+    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise -1.
     pub continued_epoch: i64,
     /// The rack of the broker (`broker.rack`); `None` if not configured.
     pub rack: Option<Arc<str>>,

@@ -155,7 +155,7 @@ pub(super) fn after_fencing<'a>(rules: Rules<'a>, image: &'a Image, gone: Broker
 pub(super) struct Restart {
     /// `true` if the previous process stopped in order.
     pub(super) is_clean: bool,
-    /// `true` if the broker has the log directories of the previous process, and knew of no loss of records in them then.
+    /// `true` if the broker has the log directories of the previous process, as that process left them.
     pub(super) is_continued: bool,
     /// `true` if the broker has none of the log directories of the previous process.
     pub(super) is_emptied: bool,

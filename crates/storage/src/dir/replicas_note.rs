@@ -2,9 +2,10 @@
 //!
 //! ```text
 //! 0
-//! epoch 17                   the broker's registration; -1 if it can't vouch for its logs
-//! synced all                 `all` or `none`: the topics whose records count only when they are on disk
-//! Hw6AHDWfSUOb3lS0JqL5Rg     the ids of the topics that are exceptions from the line above
+//! epoch 17                            the broker's registration
+//! synced all                          `all` or `none`: the topics whose records count only when they are on disk
+//! except Hw6AHDWfSUOb3lS0JqL5Rg       a line for each topic that is an exception from the line above
+//! doubtful Hw6AHDWfSUOb3lS0JqL5Rg 3   a line for each partition whose log may have lost records
 //! ```
 
 use std::collections::BTreeSet;
@@ -13,7 +14,7 @@ use std::io;
 use std::path::Path;
 
 use host::Disk;
-use record::TopicId;
+use record::{PartitionIndex, TopicId};
 
 use crate::files;
 
@@ -22,10 +23,12 @@ const NAME: &str = ".ottla-replicas";
 /// What a broker with replicas notes in a log directory for its next process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasNote {
-    /// The epoch of the broker's registration; -1 if a log may lack records that the cluster metadata rely on.
+    /// The epoch of the broker's registration; -1 if the note vouches for nothing.
     pub broker_epoch: i64,
     /// The topics of which a power failure takes no committed record.
     pub synced: SyncedTopics,
+    /// The partitions whose log may lack records that it had when the replica was in sync.
+    pub doubtful: BTreeSet<(TopicId, PartitionIndex)>,
 }
 
 /// The topics with `flush.messages=1`. They are stored as a default with exceptions, so that most new topics change nothing.
@@ -55,8 +58,11 @@ impl SyncedTopics {
 
 impl ReplicasNote {
     /// The note that vouches for no log.
-    pub const VOID: ReplicasNote =
-        ReplicasNote { broker_epoch: -1, synced: SyncedTopics { by_default: false, exceptions: BTreeSet::new() } };
+    pub(super) const VOID: ReplicasNote = ReplicasNote {
+        broker_epoch: -1,
+        synced: SyncedTopics { by_default: false, exceptions: BTreeSet::new() },
+        doubtful: BTreeSet::new(),
+    };
 
     /// Reads the note in the log directory `dir`; `None` if there is none. A damaged one vouches for nothing.
     pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicasNote>> {
@@ -81,7 +87,10 @@ impl ReplicasNote {
         let synced = if self.synced.by_default { "all" } else { "none" };
         let mut text = format!("0\nepoch {}\nsynced {synced}\n", self.broker_epoch);
         for topic in &self.synced.exceptions {
-            writeln!(text, "{topic}").expect("a string takes any text");
+            writeln!(text, "except {topic}").expect("a string takes any text");
+        }
+        for (topic, index) in &self.doubtful {
+            writeln!(text, "doubtful {topic} {index}").expect("a string takes any text");
         }
         text
     }
@@ -94,8 +103,17 @@ impl ReplicasNote {
             "synced none" => false,
             _ => return None,
         };
-        let exceptions = lines.map(|line| line.parse().ok()).collect::<Option<_>>()?;
-        Some(ReplicasNote { broker_epoch, synced: SyncedTopics { by_default, exceptions } })
+        let (mut exceptions, mut doubtful) = (BTreeSet::new(), BTreeSet::new());
+        for line in lines {
+            match line.split(' ').collect::<Vec<_>>()[..] {
+                ["except", topic] => exceptions.insert(topic.parse().ok()?),
+                ["doubtful", topic, index] => {
+                    doubtful.insert((topic.parse().ok()?, PartitionIndex(index.parse().ok()?)))
+                }
+                _ => return None,
+            };
+        }
+        Some(ReplicasNote { broker_epoch, synced: SyncedTopics { by_default, exceptions }, doubtful })
     }
 }
 
@@ -111,7 +129,8 @@ mod tests {
 
     #[test]
     fn a_note_is_read_as_it_was_written_and_a_damaged_one_is_not() {
-        let note = ReplicasNote { broker_epoch: 17, synced: topics(true, &[1, 2]) };
+        let doubtful = [(Uuid([3; 16]), PartitionIndex(12))].into();
+        let note = ReplicasNote { broker_epoch: 17, synced: topics(true, &[1, 2]), doubtful };
         let text = note.encode();
         assert_eq!(ReplicasNote::decode(text.as_bytes()), Some(note));
         for damaged in ["", &text[..text.len() - 3], &text.replace("all", "al"), &text.replace("17", "x")] {
