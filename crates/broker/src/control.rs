@@ -169,6 +169,11 @@ impl Control {
         self.tell(Order::Greeted);
     }
 
+    /// Passes what another node knows of the quorum's members to this node's controller.
+    pub fn meet(&self, roster: quorum::Roster) {
+        self.tell(Order::Met(Box::new(roster)));
+    }
+
     /// Has this node's controller hand its leadership of the quorum to another node. Does not wait for the result.
     pub fn resign(&self) {
         self.tell(Order::Resign);

@@ -3,7 +3,8 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use metadata::{Broker, Image, Voter};
+use metadata::decide::RegisterBroker;
+use metadata::{Broker, Endpoint, Image, Voter};
 use quorum::Status;
 use record::{BrokerId, Uuid};
 
@@ -39,12 +40,14 @@ impl Newcomers {
     ) -> Result<BrokerId, JoinError> {
         let mut newcomers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         newcomers.retain(|newcomer| now < newcomer.until && image.broker(newcomer.id).is_none());
-        let is_known = |id| image.broker(id).is_some() || newcomers.iter().any(|newcomer| newcomer.id == id);
+        let has_broker = |id| image.broker(id).is_some() && !image.is_only_controller(id);
+        let is_known = |id| has_broker(id) || newcomers.iter().any(|newcomer| newcomer.id == id);
         let replicas = quorum.voters.iter().chain(&quorum.learners).map(|replica| &replica.member);
-        let controllers = replicas.filter(|member| !is_known(member.node)).map(|member| controller(member, joining));
+        let controllers = replicas.filter(|member| !is_known(member.node));
+        let controllers = controllers.map(|member| controller(member, joining, quorum));
         let brokers = image.brokers().map(|broker| registered(broker));
         let members: Vec<Member<'_>> =
-            brokers.chain(newcomers.iter().map(Newcomer::member)).chain(controllers).collect();
+            brokers.chain(newcomers.iter().map(|newcomer| newcomer.member(joining))).chain(controllers).collect();
         let id = admit(joining, image.cluster_id(), &members)?;
         newcomers.retain(|newcomer| newcomer.id != id);
         newcomers.push(Newcomer {
@@ -58,20 +61,34 @@ impl Newcomers {
     }
 }
 
+/// Returns whether `registration` would take the place of a process that is in service at other addresses, and is the node's member of
+/// the quorum. The process that a copy of its directory has displaced has the same directory ids, so those prove nothing. A node that
+/// moves registers its controller, and is taken after that.
+pub fn is_displaced(image: &Image, registration: &RegisterBroker) -> bool {
+    let Some(known) = image.broker(registration.id).filter(|known| !known.fenced) else { return false };
+    let is_shared = |own: &Endpoint| known.endpoints.iter().any(|its| its.port == own.port && its.host == own.host);
+    let mut controllers = image.controllers().filter(|controller| controller.controller_id == known.id);
+    known.incarnation != registration.incarnation
+        && !registration.endpoints.iter().any(is_shared)
+        && controllers.any(|controller| controller.incarnation_id == known.incarnation)
+}
+
 impl Newcomer {
-    fn member(&self) -> Member<'_> {
+    /// Returns the newcomer as a member. It has stopped if `joining` has its address.
+    fn member(&self, joining: &Joining<'_>) -> Member<'_> {
         let address = Address { host: &self.host, port: self.port };
-        Member { id: self.id, directories: &self.directories, address, is_alive: true }
+        Member { id: self.id, directories: &self.directories, address, is_alive: address != joining.address }
     }
 }
 
-/// Returns a node that is only a controller. It sends no heartbeats, so it counts as alive, unless the new node has its address: then
-/// it is the same one, which has lost its disk.
-fn controller<'a>(member: &'a Voter, joining: &Joining<'_>) -> Member<'a> {
+/// Returns a node that is only a controller. It sends no heartbeats, so it counts as alive while it answers in the `quorum`, unless the
+/// new node has its address: then it is the same one, which has lost its disk.
+fn controller<'a>(member: &'a Voter, joining: &Joining<'_>, quorum: &Status) -> Member<'a> {
     let address = member.endpoints.first().map(|endpoint| Address { host: &endpoint.host, port: endpoint.port });
     let address = address.unwrap_or(Address { host: "", port: 0 });
     let directories = std::slice::from_ref(&member.directory);
-    Member { id: member.node, directories, address, is_alive: address != joining.address }
+    let is_alive = address != joining.address && !quorum.standing.silent.contains(&member.into());
+    Member { id: member.node, directories, address, is_alive }
 }
 
 fn registered(broker: &Broker) -> Member<'_> {

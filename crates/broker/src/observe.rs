@@ -192,6 +192,8 @@ impl Observed {
             let recovery = self.metrics.recovery();
             reasons.push(format!("starting: {} of {} logs are open", recovery.logs_done, recovery.logs));
         }
+        let now = self.metrics.clock.monotonic();
+        reasons.extend(self.serving.get().and_then(|serving| serving.peers.strangers().advice(now)));
         if self.serving.get().is_some_and(Serving::has_only_offline_replicas) {
             reasons.push("all replicas of this node are offline: see the broker's log for the reason".to_owned());
         }

@@ -18,6 +18,9 @@
 //! | `peers/leaving.rs` | leaves the cluster in order when the node stops |
 //! | `peers/contact.rs` | the time since this node has heard from a working quorum |
 //! | `peers/own_address.rs` | tells the quorum the addresses of this node |
+//! | `peers/introducing.rs`, `peers/rosters.rs` | exchanges of what nodes know of the members, which find moved and outdated nodes |
+//! | `peers/way_back.rs` | the file by which an outdated node finds its cluster at the next start |
+//! | `peers/strangers.rs` | calls of nodes that belong to another cluster |
 //!
 //! All of it runs on the thread `peers`. A single node has no such thread.
 
@@ -29,6 +32,7 @@ mod follower;
 mod forwarded_configs;
 mod forwarding;
 mod in_sync;
+mod introducing;
 mod lease;
 mod leaving;
 mod life;
@@ -40,8 +44,11 @@ mod registering;
 mod registration;
 mod replica_dirs;
 mod reporting;
+pub mod rosters;
 mod starting;
+mod strangers;
 mod transport;
+pub mod way_back;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -63,9 +70,12 @@ pub use contact::QuorumHealth;
 pub use follower::Follower;
 pub use forwarding::ForwardedClient;
 pub use in_sync::LedPartitions;
+use introducing::Introducer;
+pub use introducing::Origin;
 pub use lease::{Lease, LogEnds};
 pub use living::{LifeEnd, Living};
 pub use replica_dirs::ReplicaDirs;
+pub use strangers::{StrangeCall, Strangers};
 pub use transport::PROTOCOL_VERSION;
 use transport::Transport;
 use wire::messages::api_versions::ApiVersion;
@@ -104,6 +114,8 @@ struct Shared {
     control: Arc<OnceLock<Control>>,
     /// The part of this node in the quorum, with its present addresses.
     own: OnceLock<Voter>,
+    introducer: OnceLock<Arc<Introducer>>,
+    strangers: Strangers,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
     /// The things with which the broker keeps itself registered, until the thread `peers` takes them.
@@ -189,6 +201,8 @@ impl Peers {
             active: watch::Sender::new(None),
             control: Arc::default(),
             own: OnceLock::new(),
+            introducer: OnceLock::new(),
+            strangers: Strangers::default(),
             controller: OnceLock::new(),
             living: Mutex::default(),
             end: watch::Sender::new(None),
@@ -223,8 +237,29 @@ impl Peers {
     }
 
     /// Sets the part of this node in the quorum. Must be called before [`Peers::start`].
-    pub fn set_own(&self, own: Voter) {
-        let _ = self.0.own.set(own);
+    pub fn set_own(&self, own: Voter, origin: Origin) {
+        let Shared { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
+        let _ = self.0.own.set(own.clone());
+        let _ = self.0.introducer.set(Arc::new(Introducer {
+            origin,
+            cluster: *cluster,
+            own,
+            listener: Arc::clone(listener),
+            quorum: quorum.clone(),
+            control: Arc::clone(control),
+            errors: cluster_error.clone(),
+            has_vacated: Default::default(),
+        }));
+    }
+
+    /// Returns the side of this node in exchanges of rosters; `None` if its controllers are those of Apache Kafka.
+    pub fn introducer(&self) -> Option<&Arc<Introducer>> {
+        self.0.introducer.get()
+    }
+
+    /// Returns the calls of nodes that belong to another cluster.
+    pub fn strangers(&self) -> &Strangers {
+        &self.0.strangers
     }
 
     /// Sets the registration of this node's controller. Must be called before [`Peers::start`].

@@ -15,9 +15,10 @@ pub(crate) mod joining;
 mod known_dirs;
 mod listening;
 mod questions;
+mod rejoining;
 pub(crate) mod replacing;
 mod replication;
-mod returning;
+pub(crate) mod returning;
 mod security;
 pub(crate) mod source;
 pub(crate) mod threads;
@@ -170,7 +171,7 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let signers = SignersThread::start(node.authentication.signers()).map_err(StartError::Threads)?;
     // Clients that connect now wait until the logs are open. Other nodes are served at once, because this node may need them.
     let (incarnation, images) = (living.registration.incarnation, living.images.clone());
-    begin_life(&node, follower, living).map_err(StartError::Threads)?;
+    begin_life(&node, follower, living, beginning.names_others).map_err(StartError::Threads)?;
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
     open_doors::warn(&node.config, &Guard::all(&node.config, &addresses, &protected));
     node.authentication.warn(node.published.load().image());
@@ -272,16 +273,20 @@ pub(crate) fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartEr
 
 /// Begins the life of the node's broker in its cluster. A node that decides alone has registered its broker already, and one that is
 /// only a controller has none.
-fn begin_life(node: &Node, follower: Option<Follower>, living: Living) -> io::Result<()> {
+fn begin_life(node: &Node, follower: Option<Follower>, living: Living, names_others: bool) -> io::Result<()> {
     if let Some(follower) = follower {
         node.peers.start()?;
         node.peers.follow(follower, living);
         return Ok(());
     }
-    if node.config.cluster.roles.broker {
-        node.peers.set_living(living);
+    if !node.config.cluster.roles.broker {
+        node.peers.start()?;
+        node.peers.retire_broker(living.images);
+        return Ok(());
     }
-    if node.quorum.borrow().is_alone() { Ok(()) } else { node.peers.start() }
+    node.peers.set_living(living);
+    // Nodes that the settings name may know that this one is an old backup.
+    if node.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.peers.start() }
 }
 
 /// Waits until the logs of the node are open, and until its broker is in service as the process with the id `incarnation`. Returns what

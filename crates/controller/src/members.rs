@@ -1,19 +1,24 @@
-//! Changes the members of the quorum: those that somebody asked for, and the steps by which a growing cluster gets three voters.
+//! Changes the members of the quorum: those that somebody asked for, and those that [`choice`] finds necessary.
 //!
-//! A node that joins the cluster first replicates the metadata log without a vote. One voter becomes three as soon as two such nodes
-//! have caught up; there is no good in two voters, because both must work. A node that lost its directory comes back as a new
-//! member, and takes the place of the one that it was before. A member that supports only level 0 of `kraft.version` gets no vote by
-//! itself: its node lacks the role of a controller, or somebody has taken the vote away.
+//! A node that joins the cluster first replicates the metadata log without a vote. Each change of the voters follows a roll call, so
+//! that it counts only on members that answer at that moment.
+//!
+//! A member's range of `kraft.version` stores what the operator wants for it. With level 0 alone it gets no vote by itself: its node
+//! lacks the role of a controller, or somebody has taken the vote away. With level 1 alone somebody has given it the vote.
+
+mod choice;
 
 use std::collections::VecDeque;
 
-use metadata::Voter;
+use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
+use metadata::records::FeatureRange;
+use metadata::{Image, Voter};
 use quorum::{Change, ChangeError, MemberId, Quorum, Replica, Status};
+use record::BrokerId;
 
 use crate::request::{Answer, Refused, Ticket};
+use choice::{Candidate, Step};
 
-/// The number of voters that a cluster gets by itself. More would make decisions slower.
-const VOTERS: usize = 3;
 /// The largest number of metadata records that a member may lack to count as caught up.
 const LAG_MAX: i64 = 100;
 
@@ -25,8 +30,21 @@ type Answers = Vec<(Ticket, Result<Answer, Refused>)>;
 pub struct MemberChanges {
     /// The changes that somebody asked for, in order.
     waiting: VecDeque<(Ticket, Change)>,
-    /// The change that the quorum commits now; without a ticket if nobody asked for it.
-    in_progress: Option<(Change, Option<Ticket>)>,
+    /// The change that somebody asked for, and that the quorum commits now.
+    in_progress: Option<(Ticket, Change)>,
+    /// The change for which a roll call is under way.
+    calling: Option<Step>,
+    /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the vote.
+    heir: Option<(BrokerId, usize)>,
+}
+
+/// The state of the roll call before a change of the voters.
+enum RollCall {
+    /// The quorum must make a turn to send its heartbeats.
+    Begun,
+    Waiting,
+    Passed,
+    Failed,
 }
 
 impl MemberChanges {
@@ -35,81 +53,207 @@ impl MemberChanges {
         self.waiting.push_back((ticket, change));
     }
 
-    /// Answers the change that is committed, and proposes the next one. Returns `true` if it proposed one, so that the quorum must
-    /// make a turn. Only the leader may call this.
+    /// Answers the change that is committed, and proposes the next one. Returns `true` if the quorum must make a turn. Only the
+    /// leader may call this.
     pub fn advance(&mut self, quorum: &mut Quorum, answers: &mut Answers) -> bool {
+        if quorum.is_changing_members() {
+            return false;
+        }
         let status = quorum.status();
-        match self.in_progress.take() {
-            Some((change, ticket)) if is_done(&change, &status) => {
-                tracing::info!(member = %change.member(), "changed the members of the metadata quorum");
-                answers.extend(ticket.map(|ticket| (ticket, Ok(Answer::Members))));
-            }
-            in_progress @ Some(_) => {
-                self.in_progress = in_progress;
-                return false;
-            }
-            None => {}
+        if let Some((ticket, change)) = self.in_progress.take() {
+            let dropped = || Refused::NotCommitted("the quorum dropped the change".to_owned());
+            answers.push((ticket, is_done(&change, &status).then_some(Answer::Members).ok_or_else(dropped)));
+        }
+        if let Some(update) = moved(&status, quorum) {
+            return propose(quorum, &Step::One(update)).is_ok();
         }
         while let Some((ticket, change)) = self.waiting.pop_front() {
             if is_done(&change, &status) {
                 answers.push((ticket, Ok(Answer::Members)));
                 continue;
             }
-            if let Some(old) = replaced(&change, &status) {
-                self.waiting.push_front((ticket, change));
-                return self.propose(quorum, old);
-            }
-            match quorum.change(&change) {
-                Ok(()) => {
-                    self.in_progress = Some((change, Some(ticket)));
-                    return true;
-                }
-                Err(ChangeError::InProgress) => {
-                    self.waiting.push_front((ticket, change));
-                    return false;
-                }
-                Err(error) => answers.push((ticket, Err(Refused::NotCommitted(error.to_string())))),
+            match self.begin_asked(quorum, &status, (ticket, change)) {
+                Ok(needs_turn) => return needs_turn,
+                Err(reason) => answers.push((ticket, Err(Refused::NotCommitted(reason)))),
             }
         }
-        let Some(change) = moved(&status, quorum.member()).or_else(|| next(&status)) else {
-            return false;
-        };
-        self.propose(quorum, change)
+        self.begin_chosen(quorum, &status)
     }
 
-    /// Proposes a change that nobody asked for. Returns `false` if the quorum doesn't take it now.
-    fn propose(&mut self, quorum: &mut Quorum, change: Change) -> bool {
-        let is_proposed = quorum.change(&change).is_ok();
-        self.in_progress = is_proposed.then_some((change, None));
-        is_proposed
+    /// Proposes a change that somebody asked for, or what must precede it. Returns whether the quorum must make a turn, or the reason
+    /// why the change is refused.
+    fn begin_asked(&mut self, quorum: &mut Quorum, status: &Status, asked: (Ticket, Change)) -> Result<bool, String> {
+        if let Some(old) = replaced(&asked.1, status) {
+            self.waiting.push_front(asked);
+            return Ok(propose(quorum, &Step::One(old)).is_ok());
+        }
+        let step = Step::One(asked.1.clone());
+        if changes_voters(&asked.1, status) {
+            let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
+            match self.call_roll(quorum, &step, objection.is_none()) {
+                RollCall::Passed => {}
+                RollCall::Failed => return Err(objection.unwrap_or_default()),
+                pending => {
+                    self.waiting.push_front(asked);
+                    return Ok(matches!(pending, RollCall::Begun));
+                }
+            }
+        }
+        propose(quorum, &step).map_err(|error| error.to_string())?;
+        self.in_progress = Some(asked);
+        Ok(true)
+    }
+
+    /// Proposes the change that the voters need although nobody asked for it. Returns whether the quorum must make a turn.
+    fn begin_chosen(&mut self, quorum: &mut Quorum, status: &Status) -> bool {
+        self.heir.take_if(|(node, _)| status.learners.iter().all(|learner| learner.member.node != *node));
+        let Some(step) = self.choose(quorum, status, |id| !status.standing.silent.contains(&id)) else {
+            self.calling = None;
+            return false;
+        };
+        let is_confirmed = self.choose(quorum, status, |id| quorum.has_answered(id)).as_ref() == Some(&step);
+        match self.call_roll(quorum, &step, is_confirmed) {
+            RollCall::Begun => true,
+            RollCall::Waiting | RollCall::Failed => false,
+            RollCall::Passed => {
+                if let Step::One(Change::Remove(old)) = step {
+                    self.heir = Some((old.node, status.voters.len()));
+                }
+                propose(quorum, &step).is_ok()
+            }
+        }
+    }
+
+    fn choose(&self, quorum: &Quorum, status: &Status, is_present: impl Fn(MemberId) -> bool) -> Option<Step> {
+        status.learners.first()?;
+        let (voters, learners) = self.candidates(quorum, status, is_present);
+        let named = quorum.named_voters().len().max(self.heir.map_or(0, |(_, voters)| voters));
+        choice::next(&voters, &learners, named)
+    }
+
+    /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the latest one.
+    fn call_roll(&mut self, quorum: &mut Quorum, step: &Step, is_confirmed: bool) -> RollCall {
+        if self.calling.as_ref() != Some(step) {
+            self.calling = Some(step.clone());
+            quorum.call_roll();
+            return RollCall::Begun;
+        }
+        if !is_confirmed && !quorum.is_roll_call_over() {
+            return RollCall::Waiting;
+        }
+        self.calling = None;
+        if is_confirmed { RollCall::Passed } else { RollCall::Failed }
+    }
+
+    /// Returns the voters and the learners, with the facts that decide on their votes.
+    fn candidates(
+        &self,
+        quorum: &Quorum,
+        status: &Status,
+        is_present: impl Fn(MemberId) -> bool,
+    ) -> (Vec<Candidate>, Vec<Candidate>) {
+        let image = quorum.image();
+        let candidate = |Replica { member, log_end, .. }: &Replica| {
+            let (node, versions) = (member.node, member.kraft_versions);
+            let broker = image.broker(node).filter(|_| !image.is_only_controller(node));
+            let is_current = log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX);
+            let is_stopping = broker.is_some_and(|broker| broker.in_controlled_shutdown);
+            Candidate {
+                member: member.clone(),
+                rack: broker.and_then(|broker| broker.rack.clone()),
+                is_present: is_present(member.into()),
+                is_fit: is_current && versions.max_supported_version > 0 && !is_stopping,
+                is_current,
+                is_named: quorum.named_voters().contains(&node) || self.heir.is_some_and(|(heir, _)| heir == node),
+                is_movable: versions.min_supported_version == 0 && status.leader != Some(node),
+                can_exchange: can_exchange(&image, node),
+            }
+        };
+        (status.voters.iter().map(candidate).collect(), status.learners.iter().map(candidate).collect())
     }
 
     /// Refuses all changes, because this controller isn't the active one.
     pub fn give_up(&mut self, answers: &mut Answers) {
-        let in_progress = self.in_progress.take().and_then(|(_, ticket)| ticket);
-        let tickets = in_progress.into_iter().chain(self.waiting.drain(..).map(|(ticket, _)| ticket));
-        answers.extend(tickets.map(|ticket| (ticket, Err(Refused::NotController))));
+        (self.calling, self.heir) = (None, None);
+        let tickets = self.in_progress.take().into_iter().chain(self.waiting.drain(..));
+        answers.extend(tickets.map(|(ticket, _)| (ticket, Err(Refused::NotController))));
     }
+}
+
+fn propose(quorum: &mut Quorum, step: &Step) -> Result<(), ChangeError> {
+    match step {
+        Step::One(change) => {
+            quorum.change(change)?;
+            tracing::info!(member = %change.member(), "changes the members of the metadata quorum");
+        }
+        Step::Exchange { promoted, demoted } => {
+            quorum.exchange(promoted, demoted)?;
+            let nodes = |members: &[MemberId]| members.iter().map(|member| member.node.0).collect::<Vec<_>>();
+            tracing::info!(promoted = ?nodes(promoted), demoted = ?nodes(demoted), "changes the voters of the metadata quorum");
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the latest registration of `node` is that of a release which exchanges voters.
+fn can_exchange(image: &Image, node: BrokerId) -> bool {
+    let is_new = |range: &FeatureRange| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING);
+    match image.controllers().find(|controller| controller.controller_id == node) {
+        Some(controller) => controller.features.iter().any(is_new),
+        None => image.broker(node).is_some_and(|broker| broker.is_self_healing()),
+    }
+}
+
+fn find(replicas: &[Replica], id: MemberId) -> Option<&Voter> {
+    replicas.iter().map(|replica| &replica.member).find(|member| MemberId::from(*member) == id)
 }
 
 /// Returns whether the quorum's members are as `change` wants them.
 fn is_done(change: &Change, status: &Status) -> bool {
-    let id = change.member();
-    let find = |replicas: &[Replica]| replicas.iter().find(|replica| MemberId::from(&replica.member) == id).cloned();
-    let (voter, learner) = (find(&status.voters), find(&status.learners));
+    let (voter, learner) = (find(&status.voters, change.member()), find(&status.learners, change.member()));
     match change {
         Change::AddVoter(_) => voter.is_some(),
         Change::AddLearner(_) => voter.or(learner).is_some(),
+        Change::Demote(_) => learner.is_some(),
         Change::Remove(_) => voter.or(learner).is_none(),
-        Change::Update(member) => voter.or(learner).is_none_or(|replica| replica.member == *member),
+        Change::Update(member) => voter.or(learner).is_none_or(|known| known == member),
     }
 }
 
-/// Returns the change that stores the addresses of the leader, whose part in the quorum is `own`; `None` if the quorum has them.
-fn moved(status: &Status, own: Voter) -> Option<Change> {
-    let is_own = |replica: &&Replica| MemberId::from(&replica.member) == MemberId::from(&own);
-    let known = status.voters.iter().find(is_own)?;
-    (known.member.endpoints != own.endpoints).then_some(Change::Update(own))
+fn changes_voters(change: &Change, status: &Status) -> bool {
+    match change {
+        Change::AddVoter(_) => true,
+        Change::Demote(_) | Change::Remove(_) => find(&status.voters, change.member()).is_some(),
+        Change::AddLearner(_) | Change::Update(_) => false,
+    }
+}
+
+/// Returns the reason why a change of the voters that somebody asked for would stop the quorum; `None` if it wouldn't.
+fn objection(change: &Change, (voters, learners): &(Vec<Candidate>, Vec<Candidate>)) -> Option<String> {
+    let id = change.member();
+    let new = learners.iter().find(|learner| learner.id() == id && learner.is_present);
+    if matches!(change, Change::AddVoter(_)) && new.is_none() {
+        return Some(format!("node {} doesn't answer, so it gets no vote: start it first", id.node));
+    }
+    let after = || voters.iter().filter(|voter| voter.id() != id).chain(new);
+    let absent: Vec<String> =
+        after().filter(|voter| !voter.is_present).map(|voter| voter.member.node.to_string()).collect();
+    (!absent.is_empty() && !choice::has_majority(after())).then(|| {
+        format!("no majority of the controllers would be left: first start or remove node {}", absent.join(" and "))
+    })
+}
+
+/// Returns the change that stores the new addresses of the leader, or of a member that has answered from them; `None` if the quorum
+/// has all addresses.
+fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
+    let own = quorum.member();
+    let mut members = std::iter::once(&own).chain(&status.standing.moved);
+    members.find_map(|member| {
+        let id = MemberId::from(member);
+        let known = find(&status.voters, id).or_else(|| find(&status.learners, id))?;
+        (known.endpoints != member.endpoints && quorum.has_answered(id))
+            .then(|| Change::Update(Voter { endpoints: member.endpoints.clone(), ..known.clone() }))
+    })
 }
 
 /// Returns the removal of the learner that the new member in `change` replaces: the same node with the directory that it lost.
@@ -118,81 +262,4 @@ fn replaced(change: &Change, status: &Status) -> Option<Change> {
     let old =
         status.learners.iter().find(|old| old.member.node == new.node && old.member.directory != new.directory)?;
     Some(Change::Remove(MemberId::from(&old.member)))
-}
-
-/// Returns the next change that the quorum needs although nobody asked for it; `None` if its members are as they should be.
-fn next(status: &Status) -> Option<Change> {
-    let is_current = |learner: &&Replica| {
-        learner.log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX)
-    };
-    let current: Vec<&Replica> = status.learners.iter().filter(is_current).collect();
-    for learner in &current {
-        let was = |other: &&Replica| {
-            other.member.node == learner.member.node && other.member.directory != learner.member.directory
-        };
-        if let Some(old) = status.voters.iter().find(was) {
-            return Some(Change::Remove(MemberId::from(&old.member)));
-        }
-    }
-    let may_vote = |learner: &&Replica| learner.member.kraft_versions.max_supported_version > 0;
-    let mut candidates = current.into_iter().filter(may_vote);
-    let voters = status.voters.len();
-    let has_enough = voters < VOTERS && voters + candidates.clone().count() >= VOTERS;
-    has_enough.then(|| candidates.next().map(|learner| Change::AddVoter(learner.member.clone())))?
-}
-
-#[cfg(test)]
-mod tests {
-    use metadata::records::KRaftVersionRange;
-    use record::{BrokerId, Offset, Uuid};
-
-    use super::*;
-
-    /// Returns a member with the node id `node` and the directory `directory`, whose log ends at `end`.
-    fn replica(node: i32, directory: u8, end: i64) -> Replica {
-        let kraft_versions = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };
-        let member =
-            Voter { node: BrokerId(node), directory: Uuid([directory; 16]), endpoints: Vec::new(), kraft_versions };
-        Replica { member, log_end: Some(Offset(end)) }
-    }
-
-    /// Returns the next change in words, when the log ends at 1000.
-    fn next_change(voters: &[Replica], learners: &[Replica]) -> String {
-        let (voters, learners) = (voters.to_vec(), learners.to_vec());
-        let status = Status { high_watermark: Offset(1000), voters, learners, ..Status::default() };
-        match next(&status) {
-            None => "none".to_owned(),
-            Some(Change::AddVoter(member)) => format!("add {}", member.node),
-            Some(Change::Remove(id)) => format!("remove {} in {}", id.node, id.directory.0[0]),
-            Some(other) => format!("{other:?}"),
-        }
-    }
-
-    #[test]
-    fn one_voter_becomes_three_and_never_stays_at_two() {
-        let node = |id| replica(id, 1, 1000);
-        for (voters, learners, expected) in [
-            (vec![node(1)], vec![], "none"),
-            (vec![node(1)], vec![node(2)], "none"),
-            (vec![node(1)], vec![node(2), replica(3, 1, 10)], "none"),
-            (vec![node(1)], vec![node(2), node(3)], "add 2"),
-            (vec![node(1), node(2)], vec![node(3)], "add 3"),
-            (vec![node(1), node(2), node(3)], vec![node(4), node(5)], "none"),
-        ] {
-            assert_eq!(next_change(&voters, &learners), expected, "{voters:?} {learners:?}");
-        }
-        let mut removed = node(3);
-        removed.member.kraft_versions.max_supported_version = 0;
-        let learners = [removed, node(4)];
-        assert_eq!(next_change(&[node(1), node(2)], &learners[..1]), "none", "somebody took the vote of node 3");
-        assert_eq!(next_change(&[node(1), node(2)], &learners), "add 4");
-    }
-
-    #[test]
-    fn a_node_with_a_new_directory_replaces_its_old_self() {
-        let voters = [replica(1, 1, 1000), replica(2, 1, 1000), replica(3, 1, 500)];
-        assert_eq!(next_change(&voters, &[replica(3, 2, 10)]), "none", "it must catch up first");
-        assert_eq!(next_change(&voters, &[replica(3, 2, 1000)]), "remove 3 in 1");
-        assert_eq!(next_change(&voters[..2], &[replica(3, 2, 1000)]), "add 3");
-    }
 }

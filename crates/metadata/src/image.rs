@@ -57,6 +57,13 @@ impl Default for Image {
     }
 }
 
+impl RegisterControllerRecord {
+    /// Returns whether the controller's node has no broker (`process.roles=controller`).
+    pub(crate) fn has_no_broker(&self) -> bool {
+        self.features.iter().any(|range| &*range.name == crate::features::ONLY_CONTROLLER)
+    }
+}
+
 impl Image {
     /// Returns the metadata of a cluster whose log is empty. The id of the cluster is not in the log, as in Apache Kafka.
     pub fn new(cluster_id: Uuid) -> Image {
@@ -126,6 +133,13 @@ impl Image {
     pub fn has_self_healing_controller(&self, node: BrokerId) -> bool {
         let mut features = self.controllers.get(&node).into_iter().flat_map(|controller| &controller.features);
         features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING))
+    }
+
+    /// Returns whether the latest process of `node` is only a controller. The node may still be registered as a fenced broker, with
+    /// partitions from the time when it had that role.
+    pub fn is_only_controller(&self, node: BrokerId) -> bool {
+        self.controllers.get(&node).is_some_and(|controller| controller.has_no_broker())
+            && self.broker(node).is_none_or(|broker| broker.fenced)
     }
 
     /// Returns all topics of the cluster, which can be looked up by name and id.

@@ -29,7 +29,7 @@ pub use connection::{Connection, PendingResponse};
 pub use encryption::{Tls, TlsError};
 pub use error::{CallError, ConnectError, LinkError, LinkFailure};
 pub use fetch::{Url, fetch};
-pub use greeting::{Greeting, greeting_of};
+pub use greeting::{Greeting, greeting_of, greeting_refusal};
 pub use link::{Link, LinkOptions, LinkState, LinkedConnection};
 pub use links::Links;
 pub use login::{Protection, Sasl, SaslError};

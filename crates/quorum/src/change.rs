@@ -3,7 +3,7 @@
 use metadata::Voter;
 use metadata::codec::{DecodeError, Reader, Writer};
 use protobuf::Message as _;
-use raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, EntryType};
+use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, Entry, EntryType};
 
 use crate::member::{self, MemberId};
 
@@ -14,6 +14,8 @@ pub enum Change {
     AddLearner(Voter),
     /// Adds a member that votes, or lets a learner vote.
     AddVoter(Voter),
+    /// Takes the vote of a member, which goes on replicating the metadata log. The leader must first transfer its leadership.
+    Demote(Voter),
     /// Removes a member. The leader cannot be removed; it must first transfer its leadership.
     Remove(MemberId),
     /// Replaces the endpoints of a member, for example after a change of its address.
@@ -24,7 +26,9 @@ impl Change {
     /// Returns the identity of the member that the change adds, removes or updates.
     pub fn member(&self) -> MemberId {
         match self {
-            Change::AddLearner(member) | Change::AddVoter(member) | Change::Update(member) => member.into(),
+            Change::AddLearner(member) | Change::AddVoter(member) | Change::Demote(member) | Change::Update(member) => {
+                member.into()
+            }
             Change::Remove(member) => *member,
         }
     }
@@ -34,22 +38,45 @@ impl Change {
     pub(crate) fn to_engine(&self, votes: bool) -> ConfChangeV2 {
         let (change_type, member) = match self {
             Change::Update(member) if votes => (ConfChangeType::AddNode, Some(member)),
-            Change::AddLearner(member) | Change::Update(member) => (ConfChangeType::AddLearnerNode, Some(member)),
+            Change::AddLearner(member) | Change::Demote(member) | Change::Update(member) => {
+                (ConfChangeType::AddLearnerNode, Some(member))
+            }
             Change::AddVoter(member) => (ConfChangeType::AddNode, Some(member)),
             Change::Remove(_) => (ConfChangeType::RemoveNode, None),
         };
-        let mut w = Writer::new();
-        w.option(member, member::put_member);
-        let single = ConfChangeSingle { change_type, node_id: self.member().number(), ..ConfChangeSingle::default() };
-        ConfChangeV2 { changes: vec![single].into(), context: w.into_bytes().into(), ..ConfChangeV2::default() }
+        engine_change(vec![single(change_type, self.member())], member)
     }
+}
+
+/// Returns the first of the two entries that exchange voters.
+pub(crate) fn enter_joint(promoted: &[MemberId], demoted: &[MemberId]) -> ConfChangeV2 {
+    let promoted = promoted.iter().map(|member| single(ConfChangeType::AddNode, *member));
+    let demoted = demoted.iter().map(|member| single(ConfChangeType::AddLearnerNode, *member));
+    // The engine's own second entry would have no context, which members need to decode a change.
+    let transition = ConfChangeTransition::Explicit;
+    ConfChangeV2 { transition, ..engine_change(promoted.chain(demoted).collect(), None) }
+}
+
+/// Returns the second of the two entries that exchange voters.
+pub(crate) fn leave_joint() -> ConfChangeV2 {
+    engine_change(Vec::new(), None)
+}
+
+fn single(change_type: ConfChangeType, member: MemberId) -> ConfChangeSingle {
+    ConfChangeSingle { change_type, node_id: member.number(), ..ConfChangeSingle::default() }
+}
+
+fn engine_change(changes: Vec<ConfChangeSingle>, member: Option<&Voter>) -> ConfChangeV2 {
+    let mut w = Writer::new();
+    w.option(member, member::put_member);
+    ConfChangeV2 { changes: changes.into(), context: w.into_bytes().into(), ..ConfChangeV2::default() }
 }
 
 /// A committed change of the quorum's members. The Raft engine itself encodes such log entries, with protobuf; all other entries
 /// are Kafka record batches.
 pub(crate) struct Committed {
     pub(crate) engine: ConfChangeV2,
-    /// The member that is new or has new endpoints; `None` if the change removes a member.
+    /// The member that is new or has new endpoints; `None` if the change removes a member or exchanges voters.
     pub(crate) member: Option<Voter>,
 }
 

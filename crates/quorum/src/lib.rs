@@ -18,29 +18,35 @@
 mod change;
 mod codec;
 mod error;
+mod exchange;
 mod format1;
 mod journal;
 mod logger;
 mod lost;
+mod meeting;
 mod member;
 mod message;
 mod node;
 mod open;
+mod presence;
 mod recover;
 mod removed;
+mod roster;
 mod state;
 mod status;
 mod store;
+mod stored_roster;
 mod timing;
 
 pub use change::Change;
 pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RecoverError, SnapshotError, StepError};
-pub use member::MemberId;
+pub use member::{MemberId, is_same_place};
 pub use message::Message;
 pub use node::{Committed, Progress, Quorum};
-pub use open::{Options, Start};
+pub use open::{Options, Start, VOTERS_MAX};
 pub use recover::{Recovered, begin_anew, recover};
-pub use status::{Replica, Status};
+pub use roster::{Roster, Verdict};
+pub use status::{Replica, Standing, Status};
 
 #[cfg(test)]
 mod tests;

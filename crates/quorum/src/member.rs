@@ -53,6 +53,14 @@ impl fmt::Display for MemberId {
     }
 }
 
+/// Returns whether two processes have an address in common, so that they can't both run. A member keeps its place when it gains or
+/// loses a listener. One without endpoints is at every place.
+pub fn is_same_place(one: &Voter, other: &Voter) -> bool {
+    let is_shared =
+        |own: &VoterEndpoint| other.endpoints.iter().any(|its| its.port == own.port && its.host == own.host);
+    one.endpoints.is_empty() || other.endpoints.is_empty() || one.endpoints.iter().any(is_shared)
+}
+
 /// The members of the quorum with their endpoints. Nodes learn them from the log and from snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Members(BTreeMap<MemberId, Arc<Voter>>);
@@ -66,6 +74,11 @@ impl Members {
     /// Returns the member with this number in the Raft engine.
     pub(crate) fn get(&self, number: u64) -> Option<&Arc<Voter>> {
         self.0.iter().find(|(id, _)| id.number() == number).map(|(_, member)| member)
+    }
+
+    /// Returns the member with this identity.
+    pub(crate) fn find(&self, id: MemberId) -> Option<&Arc<Voter>> {
+        self.0.get(&id)
     }
 
     /// Returns all members, sorted by node id.

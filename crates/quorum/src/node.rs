@@ -18,8 +18,9 @@ use crate::journal::{Journal, Update};
 use crate::lost;
 use crate::member::MemberId;
 use crate::message::Message;
+use crate::presence::Presence;
 use crate::state::{self, Applied, Position, epoch};
-use crate::status::{Replica, Status};
+use crate::status::{Replica, Standing, Status};
 use crate::store::Store;
 
 /// One member of the quorum for the metadata log. The crate's documentation describes how to drive it.
@@ -42,6 +43,17 @@ pub struct Quorum {
     /// `true` once this member has noticed that it lacks entries which it has acknowledged.
     pub(crate) has_lost_entries: bool,
     pub(crate) failed: bool,
+    /// The node ids of the voters that the operator has named.
+    pub(crate) named_voters: Vec<BrokerId>,
+    pub(crate) presence: Presence,
+    /// The index of a change of the voters that other members have committed; 0 if none is known.
+    pub(crate) committed_elsewhere: u64,
+    /// `true` if this member was the leader after the last turn.
+    pub(crate) has_led: bool,
+    /// `true` once a leader has sent a message to the present address of this process.
+    pub(crate) is_addressed: bool,
+    /// `true` once the quorum has taken this process at its address.
+    pub(crate) is_settled: bool,
 }
 
 /// The largest number of bytes that one call of `Quorum::ready` appends to the journal besides the proposed batch: terms, votes,
@@ -86,7 +98,29 @@ impl Quorum {
             high_watermark: applied.image.end().offset,
             voters: applied.voters().map(replica).collect(),
             learners: applied.learners().map(replica).collect(),
+            standing: self.standing(),
         }
+    }
+
+    fn standing(&self) -> Standing {
+        let (applied, is_active) = (self.applied(), self.is_leader());
+        let others = applied.members.all().map(|member| MemberId::from(&**member));
+        let others = others.filter(|member| *member != MemberId::from(&*self.member));
+        Standing {
+            applied: applied.position.index,
+            stored: self.engine.raft.raft_log.last_index(),
+            voters_since: applied.voters_since,
+            is_active,
+            has_leader: self.presence.has_leader(),
+            is_settled: self.is_settled,
+            moved: self.presence.moved().map(|member| Voter::clone(member)).collect(),
+            silent: others.filter(|member| is_active && self.presence.is_silent(*member)).collect(),
+        }
+    }
+
+    /// Returns the node ids of the voters that the operator has named in the settings of this node.
+    pub fn named_voters(&self) -> &[BrokerId] {
+        &self.named_voters
     }
 
     /// Returns the end offset of the committed batches that `member` has stored; `None` if unknown.
@@ -195,22 +229,19 @@ impl Quorum {
 
     /// Proposes to change the members of the quorum. Only the leader can do this.
     pub fn change(&mut self, change: &Change) -> Result<(), ChangeError> {
-        if !self.is_leader() {
-            return Err(ChangeError::NotLeader);
-        }
-        if self.engine.raft.has_pending_conf() {
-            return Err(ChangeError::InProgress);
-        }
+        self.check_ready_for_change()?;
         let member = change.member();
         let voter =
             self.applied().voters().find(|voter| voter.node == member.node).map(|voter| MemberId::from(&**voter));
         let is_known = self.applied().members.get(member.number()).is_some();
         match (change, voter) {
-            (Change::Remove(_) | Change::Update(_), _) if !is_known => return Err(ChangeError::UnknownMember(member)),
-            (Change::Remove(_), _) if member.number() == self.engine.raft.id => {
+            (Change::Remove(_) | Change::Demote(_) | Change::Update(_), _) if !is_known => {
+                return Err(ChangeError::UnknownMember(member));
+            }
+            (Change::Remove(_) | Change::Demote(_), _) if member.number() == self.engine.raft.id => {
                 return Err(ChangeError::LeaderLeaves(member.node));
             }
-            // A voter cannot become a learner.
+            // A repeated request to join must not cost a vote.
             (Change::AddLearner(_), Some(voter)) if voter == member => return Err(ChangeError::NodeVotes(voter)),
             // Kafka's tools could not tell two voters with one node id apart.
             (Change::AddVoter(_), Some(voter)) if voter != member => return Err(ChangeError::NodeVotes(voter)),
@@ -242,6 +273,7 @@ impl Quorum {
     /// Advances the clock of the Raft engine by one tick. The caller does this every 100 ms; the election timeout is 10 to 20
     /// ticks.
     pub fn tick(&mut self) {
+        self.presence.tick();
         self.engine.tick();
     }
 
@@ -257,6 +289,7 @@ impl Quorum {
             return Err(StepError::NotForMe(message.to().into()));
         }
         self.check(&message.inner)?;
+        self.admit(&message)?;
         self.make_room_for(&message.inner)?;
         let Message { sender, inner, .. } = message;
         self.senders.insert(inner.from, sender);
@@ -327,9 +360,10 @@ impl Quorum {
     }
 
     fn run(&mut self, progress: &mut Progress) -> Result<(), QuorumError> {
-        while self.engine.has_ready() {
+        while self.engine.has_ready() || self.finish_exchange() {
             self.turn(progress)?;
         }
+        self.note_role();
         self.senders.clear();
         self.received_bytes = 0;
         Ok(())
@@ -379,6 +413,7 @@ impl Quorum {
     ) -> Result<(), QuorumError> {
         let applied = Applied::from_snapshot(snapshot)?;
         state::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
+        self.presence.forget_addresses();
         let store = self.engine.mut_store();
         store.install(applied);
         store.append(entries);
@@ -463,21 +498,29 @@ impl Quorum {
             self.journal.append(&Update { hard_state: Some(hard_state), entries: Vec::new() })?;
         }
         // The engine panics if it leads without being a voter. An earlier leader may have proposed the removal.
-        if self.engine.raft.state == StateRole::Leader && change.removes(self.engine.raft.id) {
+        let own = self.engine.raft.id;
+        let is_demoted = change.engine.changes.is_empty() && self.applied().conf_state.learners_next.contains(&own);
+        if self.engine.raft.state == StateRole::Leader && (change.removes(own) || is_demoted) {
             let term = self.engine.raft.term;
             self.engine.raft.become_follower(term, raft::INVALID_ID);
         }
         let conf_state = self.engine.apply_conf_change(&change.engine)?;
-        let applied = self.applied_mut();
-        applied.conf_state = conf_state;
-        change.member.into_iter().for_each(|member| applied.members.put(member));
-        applied.members.retain(&applied.conf_state);
+        change.member.iter().for_each(|member| self.presence.forget_address(member.into()));
+        let applied = &mut self.engine.mut_store().applied;
+        applied.change_members(entry.index, conf_state, change.member);
+        self.presence.retain(|member| applied.members.find(member).is_some());
         Ok(())
     }
 
     fn send(&self, progress: &mut Progress, messages: Vec<eraftpb::Message>) {
         for inner in messages {
-            let receiver = self.applied().members.get(inner.to).or_else(|| self.senders.get(&inner.to));
+            if matches!(inner.msg_type, MessageType::MsgRequestPreVote | MessageType::MsgRequestVote)
+                && self.is_held_back()
+            {
+                continue;
+            }
+            let member = self.applied().members.get(inner.to).and_then(|member| self.address_of((&**member).into()));
+            let receiver = member.or_else(|| self.senders.get(&inner.to));
             // A member that was removed meanwhile needs no message.
             if let Some(receiver) = receiver.map(Arc::clone) {
                 progress.messages.push(Message { sender: Arc::clone(&self.member), receiver, inner });
@@ -485,7 +528,7 @@ impl Quorum {
         }
     }
 
-    fn applied(&self) -> &Applied {
+    pub(crate) fn applied(&self) -> &Applied {
         &self.engine.store().applied
     }
 

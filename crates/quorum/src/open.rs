@@ -31,6 +31,9 @@ const FIRST: Position = Position { index: 1, term: 1 };
 /// (KIP-853).
 const KRAFT_VERSIONS: KRaftVersionRange = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };
 
+/// The largest number of voters that a cluster gets because the settings name them.
+pub const VOTERS_MAX: usize = 7;
+
 /// The options for opening the cluster metadata with [`Quorum::open`].
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -42,12 +45,14 @@ pub struct Options {
     pub start: Start,
     /// The length in bytes above which the journal should be shortened ([`Quorum::is_compaction_due`]).
     pub compact_after_bytes: u64,
+    /// The node ids of the voters that the operator has named (`controller.quorum.voters`).
+    pub named_voters: Vec<BrokerId>,
 }
 
 impl Options {
     /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8 MiB.
     pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> Options {
-        Options { node, endpoints, start: Start::Bootstrap, compact_after_bytes: 8 << 20 }
+        Options { node, endpoints, start: Start::Bootstrap, compact_after_bytes: 8 << 20, named_voters: Vec::new() }
     }
 }
 
@@ -83,7 +88,7 @@ impl Quorum {
         let mut quorum = files.open(options)?;
         // Applies the committed changes of the members. The state file may lack them, and name only this node.
         quorum.ready()?;
-        if quorum.engine.store().applied.conf_state.voters == [quorum.engine.raft.id] {
+        if quorum.votes_alone() {
             quorum.campaign()?;
             quorum.ready()?;
         }
@@ -233,11 +238,17 @@ impl Files<'_> {
             received_bytes: 0,
             has_lost_entries: false,
             failed: false,
+            named_voters: options.named_voters.clone(),
+            presence: Default::default(),
+            committed_elsewhere: 0,
+            has_led: false,
+            is_addressed: false,
+            is_settled: false,
         })
     }
 
     /// Returns the hard state (term, vote and commit index) from the journal, and the log entries after the state file.
-    fn read_journal(&self, state: Position) -> Result<(HardState, Vec<Entry>), OpenError> {
+    pub(crate) fn read_journal(&self, state: Position) -> Result<(HardState, Vec<Entry>), OpenError> {
         let Update { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
         let hard_state = hard_state.ok_or_else(|| damaged(&self.journal, "it has no hard state"))?;
         entries.retain(|entry| entry.index > state.index);
@@ -260,7 +271,7 @@ fn has_history(disk: &Disk, path: &Path) -> Result<bool, OpenError> {
     Ok(!entries.is_empty() || hard_state.is_none_or(|state| state.term > FIRST.term))
 }
 
-fn member(options: &Options, directory: Uuid) -> Voter {
+pub(crate) fn member(options: &Options, directory: Uuid) -> Voter {
     let (node, endpoints) = (options.node, options.endpoints.clone());
     Voter { node, directory, endpoints, kraft_versions: KRAFT_VERSIONS }
 }
@@ -278,7 +289,7 @@ pub(crate) fn sole_voter(member: &Voter, position: Position, image: Image, remov
     let mut members = Members::default();
     members.put(member.clone());
     let conf_state = (vec![MemberId::from(member).number()], Vec::new()).into();
-    Applied { position, conf_state, members, image: Arc::new(image), removed }
+    Applied { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
 }
 
 /// Raises the term and the commit index in `hard_state` to those of the state file, which may have become durable before the hard

@@ -44,6 +44,8 @@ pub(crate) struct Applied {
     /// The numbers of the voters and learners in the Raft engine.
     pub(crate) conf_state: ConfState,
     pub(crate) members: Members,
+    /// An index since which the voters have not changed. Files and snapshots don't store it, so it begins at their position.
+    pub(crate) voters_since: u64,
     pub(crate) image: Arc<Image>,
     pub(crate) removed: Removed,
 }
@@ -55,6 +57,7 @@ impl Applied {
             position: Position::default(),
             conf_state: ConfState::default(),
             members: Members::default(),
+            voters_since: 0,
             image: Arc::new(Image::new(Uuid::ZERO)),
             removed: Removed::default(),
         }
@@ -67,7 +70,19 @@ impl Applied {
 
     /// Returns the members that replicate the log but don't vote.
     pub(crate) fn learners(&self) -> impl Iterator<Item = &Arc<Voter>> {
-        self.members.among(&self.conf_state.learners)
+        let ConfState { learners, learners_next, .. } = &self.conf_state;
+        self.members.among(learners).chain(self.members.among(learners_next))
+    }
+
+    /// Applies the change of the members in the entry at `index`. It results in `conf_state`, and adds or updates `member`.
+    pub(crate) fn change_members(&mut self, index: u64, conf_state: ConfState, member: Option<Voter>) {
+        let (old, new) = (&self.conf_state.voters, &conf_state.voters);
+        if old.len() != new.len() || old.iter().any(|voter| !new.contains(voter)) {
+            self.voters_since = index;
+        }
+        self.conf_state = conf_state;
+        member.into_iter().for_each(|member| self.members.put(member));
+        self.members.retain(&self.conf_state);
     }
 
     /// Encodes the part of the state that all members share, without the log position and the voters' numbers. The engine's
@@ -94,7 +109,7 @@ impl Applied {
         let image = checkpoint::decode(cluster_id, end, r.bytes()?)?.image;
         let removed = Removed::decode(&mut r)?;
         r.finish()?;
-        Ok(Applied { position, conf_state, members, image: Arc::new(image), removed })
+        Ok(Applied { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed })
     }
 
     /// Decodes the state in a snapshot from the leader.
@@ -120,20 +135,35 @@ pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &Appl
 
 /// Reads the identity of the member and its state from the state file.
 pub(crate) fn read(disk: &Disk, path: &Path) -> Result<(MemberId, Applied), OpenError> {
+    read_with(disk, path, Applied::decode_shared)
+}
+
+/// Reads the state file like [`read`], but leaves out the cluster metadata, which take long to restore.
+pub(crate) fn read_members(disk: &Disk, path: &Path) -> Result<(MemberId, Applied), OpenError> {
+    read_with(disk, path, |position, conf_state, shared| {
+        let members = Members::decode(&mut Reader::new(shared))?;
+        Ok(Applied { position, conf_state, members, voters_since: position.index, ..Applied::nothing() })
+    })
+}
+
+/// A function that decodes the shared part of a state.
+type DecodeShared = fn(Position, ConfState, &[u8]) -> Result<Applied, SnapshotError>;
+
+fn read_with(disk: &Disk, path: &Path, decode_shared: DecodeShared) -> Result<(MemberId, Applied), OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged("its checksum is wrong".into()))?;
-    decode(body).map_err(|source| OpenError::Decode { path: path.to_owned(), source })
+    decode(body, decode_shared).map_err(|source| OpenError::Decode { path: path.to_owned(), source })
 }
 
-fn decode(body: &[u8]) -> Result<(MemberId, Applied), SnapshotError> {
+fn decode(body: &[u8], decode_shared: DecodeShared) -> Result<(MemberId, Applied), SnapshotError> {
     let mut r = Reader::new(body);
     let identity = MemberId { node: r.broker()?, directory: r.uuid()? };
     let position = Position { index: r.u64()?, term: codec::term(&mut r)? };
     let conf_state = codec::conf_state(&mut r)?;
     let shared = r.bytes()?;
     r.finish()?;
-    Ok((identity, Applied::decode_shared(position, conf_state, shared)?))
+    Ok((identity, decode_shared(position, conf_state, shared)?))
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 use metadata::Voter;
 use record::{BrokerId, LeaderEpoch, Offset};
 
+use crate::member::MemberId;
+
 /// The leader, the members and the progress of the quorum, as one member knows them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Status {
@@ -16,6 +18,29 @@ pub struct Status {
     pub voters: Vec<Replica>,
     /// The members that replicate the log but don't vote.
     pub learners: Vec<Replica>,
+    /// The age of this member's knowledge, and its contact with the others.
+    pub standing: Standing,
+}
+
+/// The age of one member's knowledge, and its contact with the others. Indexes count entries of the Raft log.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Standing {
+    /// The index of the last entry that the member has applied.
+    pub applied: u64,
+    /// The index of the last entry that the member has stored.
+    pub stored: u64,
+    /// An index since which the voters have not changed: that of their last change, or of a later snapshot.
+    pub voters_since: u64,
+    /// `true` if the member leads, and has applied all entries of earlier leaders.
+    pub is_active: bool,
+    /// `true` if the member leads, or has heard a leader within the last 2 s.
+    pub has_leader: bool,
+    /// `true` once the quorum has taken this process at its address.
+    pub is_settled: bool,
+    /// The members that are at addresses which are not committed yet, with those addresses.
+    pub moved: Vec<Voter>,
+    /// The members that have not answered for 2 s. Empty unless this member leads.
+    pub silent: Vec<MemberId>,
 }
 
 /// The copy of the metadata log on one member of the quorum.

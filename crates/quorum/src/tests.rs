@@ -3,6 +3,7 @@
 mod conversion;
 mod crash;
 mod membership;
+mod moves;
 mod network;
 mod random;
 mod recovery;

@@ -76,3 +76,17 @@ fn the_node_with_the_lowest_id_founds_and_the_others_keep_their_ids() {
     nodes[1].start_again_there();
     assert_eq!(shown(&nodes[1], &["cluster"])["cluster"], cluster["cluster"]);
 }
+
+#[test]
+fn all_named_voters_vote_and_are_reached_by_their_names() {
+    let ports = [(); 5].map(|()| unused_port());
+    let names: Vec<String> = ports.iter().map(|port| format!("localhost:{port}")).collect();
+    let voters: Vec<String> = (1..).zip(&names).map(|(id, name)| format!("{id}@{name}")).collect();
+    let id = |at: usize| vec!["--set".to_owned(), format!("node.id={}", at + 1)];
+    let Some(nodes) = start_with(&format!("controller.quorum.voters={}", voters.join(",")), &ports, id) else { return };
+    until(&nodes[0], &["cluster", "quorum"], |quorum| {
+        quorum["replicas"].as_array().unwrap().iter().filter(|replica| replica["role"] == "voter").count() == 5
+    });
+    let log = nodes[0].stderr();
+    assert!(names[1..].iter().all(|name| log.contains(&format!("address={name}"))), "{log}");
+}

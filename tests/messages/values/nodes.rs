@@ -104,10 +104,10 @@ structs! {
     node_certificate::NodeCertificateRequest<'static> { request, is_passed_on }
     node_certificate::NodeCertificateResponse<'static> { error_code, error_message, certificate, authority }
 
-    node_state::NodeStateRequest { protocol_version, cluster_id, node_id, directory_id }
+    node_state::NodeStateRequest<'static> { protocol_version, cluster_id, node_id, directory_id, roster }
     node_state::NodeStateResponse<'static> {
         error_code, error_message, min_protocol_version, max_protocol_version, node_id, directory_id, cluster_id,
-        founder_directory_id, active_controller_id, controllers,
+        founder_directory_id, active_controller_id, controllers, roster,
     }
     node_state::Controller<'static> { node_id, directory_id, listeners }
 

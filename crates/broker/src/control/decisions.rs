@@ -269,6 +269,7 @@ impl Running {
             Order::Delivery(report) => self.report(report),
             Order::Probed(node, probe) => self.decisions.controller.probed(node, probe, now),
             Order::Greeted => self.decisions.controller.quorum_mut().send_heartbeats(),
+            Order::Met(roster) => self.decisions.controller.quorum_mut().meet(&roster),
             Order::Resign => self.resign(),
             Order::Stop => return ControlFlow::Break(()),
         }

@@ -28,6 +28,8 @@ pub enum Order {
     Probed(BrokerId, Probe),
     /// Sends heartbeats to the other controllers now, because one of them has just started.
     Greeted,
+    /// Passes what another node knows of the quorum's members to this node's controller.
+    Met(Box<quorum::Roster>),
     /// Hands the leadership of the quorum to another voter, because this node stops.
     Resign,
     /// Ends the thread.

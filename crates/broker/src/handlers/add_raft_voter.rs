@@ -44,7 +44,6 @@ fn new_voter(status: &Status, image: &Image, request: &AddRaftVoterRequest<'_>) 
         );
         return Err((ErrorCode::VOTER_NOT_FOUND, text));
     };
-    let endpoints = voters::endpoints(&request.listeners);
-    let endpoints = if endpoints.is_empty() { learner.member.endpoints.clone() } else { endpoints };
-    Ok(Voter { endpoints, kraft_versions: voters::MAY_VOTE, ..learner.member.clone() })
+    // The member itself tells its addresses. The quorum would take it for a copy at those of the request, if they differ.
+    Ok(Voter { kraft_versions: voters::CHOSEN, ..learner.member.clone() })
 }

@@ -12,6 +12,7 @@ use wire::ErrorCode;
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse, Listener};
 
 use crate::call::{Call, Handled};
+use crate::newcomers::is_displaced;
 
 /// Registers the broker, and responds with the epoch of the registration when it is committed.
 pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &mut Outbox) -> Handled {
@@ -25,8 +26,8 @@ pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
         return Handled::Done;
     }
-    if registration.id == call.node.config.node_id {
-        // This node's own broker registers without a request.
+    // This node's own broker registers without a request.
+    if registration.id == call.node.config.node_id || is_displaced(call.view.image(), &registration) {
         let error_code = ErrorCode::DUPLICATE_BROKER_REGISTRATION;
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
         return Handled::Done;

@@ -70,7 +70,10 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
     let id = match node.newcomers.admit(&joining, call.view.image(), &quorum.status, node.clock.monotonic()) {
         Ok(id) => id,
         Err(error) => {
-            tracing::warn!(%error, peer = %call.connection.peer, "the cluster didn't take a node");
+            match error.is_retriable() {
+                true => tracing::info!(%error, peer = %call.connection.peer, "the cluster doesn't take a node yet"),
+                false => tracing::warn!(%error, peer = %call.connection.peer, "the cluster didn't take a node"),
+            }
             refuse(outbox, ErrorCode::INVALID_REGISTRATION, &error.to_string(), error.is_retriable());
             return Handled::Done;
         }

@@ -1,12 +1,17 @@
 //! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
 
+use metadata::Voter;
 use net::Outbox;
-use record::BrokerId;
+use net::outgoing::Address;
+use quorum::{Roster, is_same_place};
+use record::{BrokerId, Uuid};
 use wire::ErrorCode;
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 
 use crate::call::{Call, Handled};
 use crate::handlers::join_cluster::controllers;
+use crate::internal_topics::is_internal;
+use crate::peers::{StrangeCall, is_client_id};
 use crate::start::joining::PROTOCOL_VERSIONS;
 
 /// The answer of a node whose controllers are those of Apache Kafka. They take new nodes, and give them no ids.
@@ -14,9 +19,14 @@ const KAFKAS_CLUSTER: &str =
     "its controllers are those of Apache Kafka: name them in controller.quorum.bootstrap.servers";
 
 /// Responds with the cluster and its controllers, or with the reason why this node takes no others.
-pub fn handle(call: &Call<'_>, request: NodeStateRequest, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbox) -> Handled {
     let node = call.node;
     let (listener, peer) = (call.connection.listener, call.connection.peer.ip());
+    let theirs = Roster::decode(request.roster).ok();
+    // A starting node with a wrong setting asks once, and has another client id.
+    if ![Uuid::ZERO, node.cluster_id].contains(&request.cluster_id) && is_client_id(call.client_id) {
+        note_stranger(call, request.cluster_id, theirs.as_ref());
+    }
     let checked = node.doors.check(listener, peer, call.view.image());
     if let Err(text) = checked.and_then(|()| node.doors.check_audience(listener)) {
         let (error_code, error_message) = (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, Some(&*text));
@@ -28,8 +38,12 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest, outbox: &mut Outbox) -
         call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
         return Handled::Done;
     }
-    if request.cluster_id == node.cluster_id {
-        node.peers.greeted_by(BrokerId(request.node_id));
+    let mut roster = Vec::new();
+    if let Some(introducer) = node.peers.introducer().filter(|_| request.cluster_id == node.cluster_id) {
+        if theirs.is_none_or(|theirs| introducer.meet(&theirs)) {
+            node.peers.greeted_by(BrokerId(request.node_id));
+        }
+        roster = introducer.roster().encode();
     }
     let quorum = node.quorum.borrow().clone();
     let response = NodeStateResponse {
@@ -40,8 +54,24 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest, outbox: &mut Outbox) -
         cluster_id: node.cluster_id,
         active_controller_id: quorum.status.leader.unwrap_or_default().0,
         controllers: controllers(&quorum),
+        roster: &roster,
         ..Default::default()
     };
     call.respond(outbox, &response);
     Handled::Done
+}
+
+/// Notes that a running node of `cluster`, which has the roster `theirs`, has called this one.
+fn note_stranger(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
+    let Some(own) = call.node.peers.introducer().map(|introducer| introducer.roster().own) else { return };
+    let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
+    let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
+    let is_here = |member: &&Voter| is_same_place(member, &own);
+    let strange = StrangeCall {
+        cluster,
+        address: address.unwrap_or_else(|| format!("{}:PORT", call.connection.peer.ip())),
+        node: theirs.and_then(|theirs| theirs.members().find(is_here)).map(|member| member.node.0),
+    };
+    let has_topics = call.view.image().topics().iter().any(|topic| !is_internal(&topic.name));
+    call.node.peers.strangers().note(&strange, has_topics, call.node.clock.monotonic());
 }

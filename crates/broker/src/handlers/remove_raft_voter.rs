@@ -47,12 +47,9 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
 }
 
 async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControlError> {
-    node.control.change_members(Change::Remove(MemberId::from(&voter))).await?;
-    match is_registered {
-        true => {
-            let follower = Voter { kraft_versions: voters::FOLLOWS, ..voter };
-            node.control.change_members(Change::AddLearner(follower)).await
-        }
-        false => Ok(()),
-    }
+    let change = match is_registered {
+        true => Change::Demote(Voter { kraft_versions: voters::FOLLOWS, ..voter }),
+        false => Change::Remove(MemberId::from(&voter)),
+    };
+    node.control.change_members(change).await
 }

@@ -4,6 +4,7 @@ use config::{Authorization, STANDARD_AUTHORIZER};
 use metadata::Image;
 use metadata::records::FeatureRange;
 use observer::{Address, Fatal};
+use record::BrokerId;
 
 /// The reason why this node can't serve in its cluster.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -27,6 +28,18 @@ pub enum ClusterError {
     /// The controller of this node can't read or write its metadata log any longer, while other nodes go on.
     #[error("the metadata log failed ({0}): repair the disk, or replace it, and start this node again")]
     MetadataLog(String),
+    /// Another node, whose id is in the field, has shown that the cluster has gone on without this one.
+    #[error(
+        "node {0} has shown that the cluster has gone on without this node, whose metadata are outdated: start this node again. It \
+         then joins the cluster as a new member, and keeps the logs of its partitions"
+    )]
+    Outdated(BrokerId),
+    /// Another process, whose address is in the field, runs on the same data and is the member of the cluster.
+    #[error(
+        "this node runs at {0} already, and one of the two data directories is a copy of the other: to add a node, start it with an \
+         empty directory; to move the node here, stop it there first"
+    )]
+    Twin(String),
     /// The node can't follow the metadata log any longer.
     #[error(transparent)]
     Metadata(#[from] Fatal),
@@ -35,7 +48,12 @@ pub enum ClusterError {
 impl ClusterError {
     /// Returns whether the node must not be started again before the operator has changed the cluster.
     pub fn needs_operator(&self) -> bool {
-        matches!(self, ClusterError::Acl(_))
+        matches!(self, ClusterError::Acl(_) | ClusterError::Twin(_))
+    }
+
+    /// Returns whether the node has no place in its cluster any more, so that it has nothing to hand over.
+    pub fn is_expulsion(&self) -> bool {
+        matches!(self, ClusterError::Outdated(_) | ClusterError::Twin(_))
     }
 
     /// Returns the error if the cluster with the metadata `image` has access rules, although `authorization` doesn't say what this node

@@ -309,8 +309,7 @@ impl FollowerTask {
             leader: observer.controller().map(|(node, _)| node),
             epoch: observer.next_request().leader_epoch,
             high_watermark: image.end().offset,
-            voters: Vec::new(),
-            learners: Vec::new(),
+            ..quorum::Status::default()
         };
         self.follower.state.send_replace(Arc::new(QuorumState { status, is_active: false, log_end: image.end() }));
     }

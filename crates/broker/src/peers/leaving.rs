@@ -17,6 +17,9 @@ impl Peers {
     /// few seconds at most.
     pub fn leave(&self, is_controlled: bool) {
         let Some(running) = self.0.running.get() else { return };
+        if self.0.cluster_error.borrow().as_ref().is_some_and(|error| error.is_expulsion()) {
+            return;
+        }
         let (mut end, mut quorum) = (self.0.end.subscribe(), self.0.quorum.clone());
         running.runtime.block_on(async {
             if is_controlled {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metadata::{Voter, VoterEndpoint};
-use quorum::MemberId;
+use quorum::{MemberId, is_same_place};
 use tokio::time::{Instant, sleep};
 use wire::messages::add_raft_voter::Listener;
 use wire::messages::update_raft_voter::{KRaftVersionFeature, UpdateRaftVoterRequest};
@@ -22,7 +22,9 @@ pub async fn announce(peers: Peers, own: Voter) {
         let state = quorum.borrow_and_update().clone();
         let mut members = state.status.voters.iter().chain(&state.status.learners);
         let known = members.find(|replica| MemberId::from(&replica.member) == id);
-        let is_outdated = known.is_some_and(|replica| replica.member.endpoints != own.endpoints);
+        // A process that the quorum has had and has replaced by a copy must not take its place back.
+        let may_move = |known: &Voter| !state.status.standing.is_settled || is_same_place(known, &own);
+        let is_outdated = known.is_some_and(|known| known.member.endpoints != own.endpoints && may_move(&known.member));
         if !is_outdated || state.is_active {
             if quorum.changed().await.is_err() {
                 return;

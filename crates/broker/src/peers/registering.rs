@@ -1,9 +1,11 @@
 //! Registers this node's controller with the active one, which may be the same (KIP-919).
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::Intent;
 use metadata::records::RegisterControllerRecord;
+use metadata::{Image, Intent};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use wire::messages::controller_registration::{ControllerRegistrationRequest, ControllerRegistrationResponse};
 
@@ -19,6 +21,20 @@ impl Peers {
         while !self.is_controller_registered(&registration).await {
             sleep(PAUSE).await;
         }
+    }
+
+    /// Repeats the registration of this node, which is only a controller, while `images` have a broker with its id. The active controller
+    /// removes that broker when it can. The thread `peers` must run.
+    pub fn retire_broker(&self, images: watch::Receiver<Arc<Image>>) {
+        let (peers, Some(registration)) = (self.clone(), self.0.controller.get().cloned()) else { return };
+        self.runtime().spawn(async move {
+            loop {
+                sleep(PAUSE).await;
+                if images.borrow().broker(registration.controller_id).is_some_and(|broker| broker.fenced) {
+                    peers.is_controller_registered(&registration).await;
+                }
+            }
+        });
     }
 
     async fn is_controller_registered(&self, registration: &RegisterControllerRecord) -> bool {

@@ -5,12 +5,11 @@ use std::sync::{Arc, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use net::outgoing::{Backoff, ConnectOptions, Greeting, LinkOptions, Links, greeting_of};
+use net::outgoing::{Backoff, ConnectOptions, Greeting, LinkOptions, Links};
 use record::BrokerId;
 use tokio::runtime::Builder;
 use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
-use wire::messages::node_state::NodeStateRequest;
 
 use super::addresses::addresses;
 use super::life::live;
@@ -19,7 +18,6 @@ use super::probing::probe_nodes;
 use super::transport::{Sender, Transport};
 use super::{ActiveController, Peers, PeersThread, Running, own_address};
 use crate::control::QuorumState;
-use crate::start::joining::PROTOCOL_VERSIONS;
 
 /// The largest number of requests to one node that have no response yet.
 const REQUESTS_MAX: usize = 1024;
@@ -62,6 +60,9 @@ impl Peers {
         handle.spawn(self.clone().watch_quorum());
         if let Some(own) = self.0.own.get() {
             handle.spawn(own_address::announce(self.clone(), own.clone()));
+        }
+        if let Some(introducer) = self.introducer() {
+            handle.spawn(Arc::clone(introducer).keep_calling(self.0.connect.clone()));
         }
         if let Some(controller) = self.0.controller.get() {
             handle.spawn(self.clone().register_controller(controller.clone()));
@@ -141,12 +142,10 @@ impl Peers {
     /// Returns the first exchange on a connection to a controller, which refuses nodes of other clusters. `None` if the controllers are those
     /// of Apache Kafka, which don't know the request.
     fn greeting(&self) -> Option<Greeting> {
-        let own = self.0.own.get()?;
-        Some(greeting_of(NodeStateRequest {
-            protocol_version: *PROTOCOL_VERSIONS.end(),
-            cluster_id: self.0.cluster,
-            node_id: self.0.node.0,
-            directory_id: own.directory,
+        let introducer = Arc::clone(self.introducer()?);
+        Some(Arc::new(move |connection, expected| {
+            let introducer = Arc::clone(&introducer);
+            Box::pin(async move { introducer.greet(&connection, expected).await })
         }))
     }
 

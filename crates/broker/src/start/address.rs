@@ -3,8 +3,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use config::{Config, Listener};
-use metadata::Endpoint;
+use config::{Config, Listener, NamedNode};
+use metadata::{Endpoint, VoterEndpoint};
 
 use crate::machine;
 
@@ -56,8 +56,33 @@ pub fn endpoints_for_nodes(config: &Config, addresses: &[SocketAddr]) -> Vec<End
     if endpoints.is_empty() {
         return endpoints;
     }
-    let first = endpoints.remove(listener_for_nodes(config));
+    let at = listener_for_nodes(config);
+    let mut first = endpoints.remove(at);
+    if let Some(named) = name_among_voters(config, addresses[at]) {
+        (first.host, first.port) = (named.host.as_str().into(), named.port);
+    }
     std::iter::once(first).chain(endpoints.into_iter().filter(serves_nodes)).collect()
+}
+
+/// Returns the address of this node in `controller.quorum.voters`. Apache Kafka connects to a voter there, whatever the voter
+/// advertises, so certificates have that name. The node's listener for nodes is bound to `bound`.
+fn name_among_voters(config: &Config, bound: SocketAddr) -> Option<&config::Endpoint> {
+    let voters: Vec<&NamedNode> = config.cluster.named.iter().filter(|node| node.id.is_some()).collect();
+    let is_own = |voter: &&&NamedNode| match config.cluster.node_id {
+        Some(id) => voter.id == Some(id),
+        None => OwnAddresses::of(&config.listeners).has(&voter.address),
+    };
+    let named = &voters.iter().find(is_own).filter(|_| config.cluster.roles.controller)?.address;
+    // Files for a single node name `localhost`, or keep the port of an example, because nobody connects there.
+    let fits = named.port == bound.port() && (!is_loopback(&named.host) || bound.ip().is_loopback());
+    (voters.len() > 1 || fits).then_some(named)
+}
+
+/// Returns the addresses at which other members of the quorum reach this node, which has these listeners for them.
+pub fn voter_endpoints(endpoints: &[Endpoint]) -> Vec<VoterEndpoint> {
+    let endpoint =
+        |own: &Endpoint| VoterEndpoint { listener: own.listener.clone(), host: own.host.clone(), port: own.port };
+    endpoints.iter().map(endpoint).collect()
 }
 
 /// Returns whether only processes on the same machine can connect to `host`, which is a name or an IP address.
@@ -167,6 +192,28 @@ mod tests {
             (two_on_a_machine, "localhost:9092", false),
         ] {
             assert_eq!(own(file).has(&config::Endpoint::parse(named).unwrap()), is_own, "{file}: {named}");
+        }
+    }
+
+    #[test]
+    fn a_voter_tells_others_its_name_in_the_list_of_voters() {
+        for (voters, bound, told) in [
+            ("1@one:9093,2@two:19093", "10.0.0.5", "two:19093"),
+            ("2@two:9093", "10.0.0.5", "two:9093"),
+            ("2@localhost:9093", "127.0.0.1", "localhost:9093"),
+            ("2@localhost:9093", "10.0.0.5", "10.0.0.5:9093"),
+            ("1@one:9093,3@three:9093", "10.0.0.5", "10.0.0.5:9093"),
+        ] {
+            let text = format!(
+                "node.id=2\nlisteners=PLAINTEXT://{bound}:9092,CONTROLLER://{bound}:9093\ncontroller.listener.names=CONTROLLER\n\
+                 controller.quorum.voters={voters}\n"
+            );
+            let mut config =
+                Config::load(&Sources { file: Some(("f".to_owned(), text)), ..Sources::default() }).unwrap().config;
+            config.listeners.extend(config.cluster.controller_listeners.clone());
+            let addresses = [9092, 9093].map(|port| SocketAddr::new(bound.parse().unwrap(), port));
+            let first = endpoints_for_nodes(&config, &addresses).remove(0);
+            assert_eq!(format!("{}:{}", first.host, first.port), told, "{voters}");
         }
     }
 

@@ -11,6 +11,7 @@ use wire::messages::node_state::{Controller, NodeStateRequest, NodeStateResponse
 
 use super::founding::{Membership, NO_ANSWER, NodeState};
 use super::joining::PROTOCOL_VERSIONS;
+use crate::peers::rosters::is_kafkas_controller;
 
 /// The size of the largest response that another node may send at a start, in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -49,7 +50,7 @@ pub fn connect_options(protection: Protection, patience: Duration) -> ConnectOpt
 }
 
 /// Returns the state of the node at `address`.
-pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeStateRequest) -> NodeState {
+pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeStateRequest<'_>) -> NodeState {
     let answer = async {
         let connection = Connection::open(&address, &options).await?;
         if is_kafkas_controller(&connection) {
@@ -117,13 +118,6 @@ fn addresses(controller: &Controller<'_>) -> Vec<Address> {
 
 fn refusal(message: Option<&str>, code: ErrorCode) -> String {
     message.map_or_else(|| code.to_string(), str::to_owned)
-}
-
-/// Returns whether the node serves the elections among Apache Kafka's controllers. It would write an error with a stack trace to its log
-/// for each request that it doesn't know.
-fn is_kafkas_controller(connection: &Connection) -> bool {
-    const VOTE: i16 = 52;
-    connection.versions().iter().any(|api| api.api_key == VOTE)
 }
 
 /// Returns the id of the cluster whose controller, one of Apache Kafka, is at `address`; or a clause that says why there is none.

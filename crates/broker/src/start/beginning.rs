@@ -1,5 +1,5 @@
-//! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory belongs to. If the
-//! quorum of that cluster no longer knows the node, it joins again ([`returning`](super::returning)).
+//! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory belongs to. If that
+//! cluster has gone on without the node, it joins again ([`rejoining`](super::rejoining)).
 //!
 //! [`find`] repeats the decision of [`founding`](super::founding) until the node has a cluster. Meanwhile it answers other nodes
 //! ([`waiting`](super::waiting)). [`open_quorum`] then makes the result durable, before anything depends on it.
@@ -13,26 +13,25 @@ use config::{Config, NamedNode};
 use host::{Clock, Disk, Rng};
 use metadata::VoterEndpoint;
 use net::outgoing::{Address, Protection, Tls};
-use quorum::{OpenError, Quorum};
+use quorum::{OpenError, Quorum, Roster};
 use record::{BrokerId, Uuid};
 use tokio::time::sleep;
 
-use super::address::{OwnAddresses, endpoints_for_nodes, listener_for_nodes};
+use super::address::{OwnAddresses, endpoints_for_nodes, listener_for_nodes, voter_endpoints};
 use super::asking::JoinAnswer;
 use super::directories::Directories;
 use super::error::StartError;
 use super::founding::{FoundingError, Membership, Named, NodeState, Starting, Step, decide};
 use super::identity;
-use super::questions::{Asking, PATIENCE, address, ask_all, join};
+use super::questions::{Asking, PATIENCE, Refusals, address, ask_all, join};
+use super::rejoining::{PATIENCE_OF_MEMBER, Returning};
 use super::replacing;
-use super::returning;
 use super::waiting::{Answering, WaitingNode};
 use crate::authentication::{Authentication, AuthenticationSources, NodeLogin, login_to};
 use crate::encryption::{Encryption, EncryptionSources, ListenerConfigs, ServeTls};
 use crate::node::random_id;
+use crate::peers::way_back;
 
-/// The longest time that a node which has a cluster waits for others, to find out whether they belong to the same one.
-const PATIENCE_OF_MEMBER: Duration = Duration::from_millis(300);
 /// The first pause before a node without a cluster asks again. Each further pause is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 /// The longest pause before a node without a cluster asks again.
@@ -114,15 +113,6 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
     let has_begun = identity::has_begun(search.disk, &config.metadata_dir)?;
     let stored_id = identity::stored_id(search.disk, &config.metadata_dir)?;
     let own = OwnAddresses::of(config.listeners.iter().chain(&config.cluster.controller_listeners));
-    let has_own_id = |node: &NamedNode| node.id.is_some() && node.id == config.cluster.node_id;
-    let named = |node: &NamedNode| Named {
-        address: node.address.to_string(),
-        id: node.id,
-        state: match has_own_id(node) || own.has(&node.address) {
-            true => NodeState::Itself,
-            false => NodeState::Unreachable("not asked yet".to_owned()),
-        },
-    };
     let starting = Starting {
         stored,
         data_dir: config.metadata_dir.display().to_string(),
@@ -130,7 +120,7 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
         // The cluster has taken the node under this id, but the node was interrupted before it had any metadata.
         directory: stored_id.filter(|_| stored.is_some() && !has_begun).unwrap_or_else(|| random_id(&Rng::os())),
         roles: config.cluster.roles,
-        named: config.cluster.named.iter().map(named).collect(),
+        named: named_nodes(config, &own),
     };
     let founder = Beginning::founder(config, &starting);
     let only_follows = identity::only_follows(search.disk, &config.metadata_dir)?;
@@ -139,7 +129,9 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
         // The node founded a cluster, but was interrupted before it marked its directories.
         return Ok(founder);
     }
-    if starting.named.iter().all(|named| named.state == NodeState::Itself) {
+    let roster = stored_id.filter(|_| !only_follows && !continues_kafka).and_then(|id| stored_roster(&search, id));
+    let knows_others = roster.as_ref().is_some_and(|roster| knows_others(&search, roster));
+    if !knows_others && starting.named.iter().all(|named| named.state == NodeState::Itself) {
         return Ok(match decide(&starting)? {
             Step::Continue(_) if only_follows => {
                 return Err(FoundingError::NoController { dir: starting.data_dir }.into());
@@ -161,11 +153,15 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
         now_ms: Clock::real().now_ms(),
         login: search.login,
     })?;
-    let protection = protection_to_named(config, search.authority, &encryption, search.login)?;
+    let protection = match protection_to_named(config, search.authority, &encryption, search.login) {
+        // Settings that name no other node need not fit any. The node then learns about its members once it runs.
+        Err(_) if !starting.names_others() => Protection::default(),
+        protection => protection?,
+    };
     let asking = Asking { config, own: Arc::new(own), protection, directory: stored_id };
     let found = match stored {
         Some(_) => {
-            let member = runtime.block_on(check_member(&asking, starting, &search, only_follows));
+            let member = runtime.block_on(check_member(&asking, starting, &search, (only_follows, roster)));
             member.map(|member| Beginning { only_follows, continues_kafka, ..member })
         }
         None => runtime.block_on(wait_for_cluster(&asking, starting, search, &encryption)),
@@ -175,19 +171,46 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
     found
 }
 
-/// Checks once whether the named nodes belong to the cluster of this one, and whether they and this one would decide apart. The node starts
-/// without those that don't answer. With `only_follows`, it leaves the decisions to them.
+/// Returns the nodes that the settings name, before any of them was asked.
+fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<Named> {
+    let has_own_id = |node: &NamedNode| node.id.is_some() && node.id == config.cluster.node_id;
+    let named = |node: &NamedNode| Named {
+        address: node.address.to_string(),
+        id: node.id,
+        state: match has_own_id(node) || own.has(&node.address) {
+            true => NodeState::Itself,
+            false => NodeState::Unreachable("not asked yet".to_owned()),
+        },
+    };
+    config.cluster.named.iter().map(named).collect()
+}
+
+/// Returns the members of the quorum that the node has stored in its directory with the id `directory`; `None` if it has none.
+fn stored_roster(search: &Search<'_>, directory: Uuid) -> Option<Roster> {
+    let endpoints = voter_endpoints(&endpoints_for_nodes(search.config, search.addresses));
+    Roster::stored(search.disk, &search.config.metadata_dir.join(identity::METADATA), endpoints, directory)
+}
+
+/// Returns whether the files of the node name other nodes of its cluster.
+fn knows_others(search: &Search<'_>, roster: &Roster) -> bool {
+    let way_back = way_back::path(&search.config.metadata_dir);
+    roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&way_back).unwrap_or(true)
+}
+
+/// Checks whether the named nodes belong to the cluster of this one, and whether they and this one would decide apart. The node starts
+/// without those that don't answer. With `only_follows`, it leaves the decisions to them. `roster` has the members that it has stored.
 async fn check_member(
     asking: &Asking<'_>,
     mut starting: Starting,
     search: &Search<'_>,
-    only_follows: bool,
+    (only_follows, roster): (bool, Option<Roster>),
 ) -> Result<Beginning, StartError> {
     let controllers = asking.config.cluster.named.iter().map(|node| address(&node.address)).collect();
     ask_all(asking, &mut starting, if search.continues_kafka { PATIENCE } else { PATIENCE_OF_MEMBER }).await;
     if !only_follows {
         starting.check_deciders(search.continues_kafka)?;
     }
+    roster.iter().for_each(|roster| overlook_lost_members(&mut starting, roster));
     let Step::Continue(membership) = decide(&starting)? else { unreachable!("the directory has a cluster") };
     if let Some(silent) = starting.silent() {
         tracing::warn!(
@@ -195,14 +218,32 @@ async fn check_member(
             membership.cluster
         );
     }
-    // A node that only follows is no member of the quorum.
-    if !only_follows && returning::is_forgotten(asking, &starting, membership.node, PATIENCE_OF_MEMBER).await {
-        let endpoints = endpoints_for_nodes(search.config, search.addresses);
-        starting.node_id = Some(membership.node);
-        let controllers = returning::join_again(asking, &starting, membership, &endpoints, search.disk).await?;
-        return Ok(Beginning::member(membership, controllers, &starting));
+    let member = Beginning::member(membership, controllers, &starting);
+    let Some(own) = &roster else { return Ok(member) };
+    let endpoints = &endpoints_for_nodes(search.config, search.addresses);
+    starting.node_id = Some(membership.node);
+    let is_new = Returning { asking, disk: search.disk, membership, own, endpoints }.find_place(&starting).await?;
+    // A new member knows no other one yet, and must let them in.
+    Ok(Beginning { names_others: member.names_others || is_new, ..member })
+}
+
+/// Treats named nodes of another cluster as absent if they have the address of a member in `roster`. Such a member has lost its disk
+/// and founded a cluster, which must not keep the others from starting.
+fn overlook_lost_members(starting: &mut Starting, roster: &Roster) {
+    let endpoints = roster.members().flat_map(|member| &member.endpoints);
+    let listed: Vec<String> = endpoints
+        .map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string())
+        .collect();
+    let own = starting.stored.map(|stored| stored.cluster);
+    for named in starting.named.iter_mut().filter(|named| listed.contains(&named.address)) {
+        if matches!(named.state, NodeState::Member { cluster, .. } if Some(cluster) != own) {
+            tracing::warn!(
+                address = named.address,
+                "a node of another cluster has the address of a member of this one"
+            );
+            named.state = NodeState::Unreachable("it belongs to another cluster".to_owned());
+        }
     }
-    Ok(Beginning::member(membership, controllers, &starting))
 }
 
 /// Asks the named nodes until this one may found a cluster or has joined one.
@@ -225,7 +266,7 @@ async fn wait_for_cluster(
     let tls = encryption.listeners.iter().map(|listener| listener.as_ref().map(|listener| Arc::clone(&listener.tls)));
     let listeners = search.listeners.into_iter().zip(tls).map(|(listener, tls)| net::Listener { tls, ..listener });
     let mut answering = Answering::new(Arc::clone(&waiting), listeners.collect());
-    let (mut pause, mut last_reason, mut refused_since) = (FIRST_PAUSE, String::new(), None);
+    let (mut pause, mut last_reason, mut refusals) = (FIRST_PAUSE, String::new(), Refusals::default());
     loop {
         answering.resume().map_err(StartError::Threads)?;
         ask_all(asking, &mut starting, PATIENCE).await;
@@ -239,21 +280,18 @@ async fn wait_for_cluster(
                 waiting.expect_founder(Some(starting.directory));
                 return Ok(Beginning::founder(config, &starting));
             }
-            Step::Join { cluster, through } => match join(asking, &starting, &endpoints, (cluster, &through)).await {
-                JoinAnswer::Taken { membership, controllers } => {
-                    let member = Beginning::member(membership, controllers, &starting);
-                    return Ok(Beginning { only_follows: starting.finds_kafka(), ..member });
-                }
-                JoinAnswer::Refused { reason, is_retriable } => {
-                    let now = clock.monotonic();
-                    let since = *refused_since.get_or_insert(now);
-                    if !is_retriable || now.saturating_sub(since) > config.cluster.times.session_timeout {
-                        return Err(StartError::NotTaken(reason));
+            Step::Join { cluster, through } => {
+                let named = config.cluster.named.iter().filter(|node| through.contains(&node.address.to_string()));
+                let through: Vec<Address> = named.map(|node| address(&node.address)).collect();
+                match join(asking, &starting, &endpoints, (cluster, &through)).await {
+                    JoinAnswer::Taken { membership, controllers } => {
+                        let member = Beginning::member(membership, controllers, &starting);
+                        return Ok(Beginning { only_follows: starting.finds_kafka(), ..member });
                     }
-                    format!("the cluster doesn't take this node yet: {reason}")
+                    JoinAnswer::Refused { reason, is_retriable } => refusals.endure(config, reason, is_retriable)?,
+                    JoinAnswer::Nothing(reason) => format!("waiting for the cluster: {reason}"),
                 }
-                JoinAnswer::Nothing(reason) => format!("waiting for the cluster: {reason}"),
-            },
+            }
             Step::Wait { reason, founder } => {
                 waiting.expect_founder(founder);
                 reason
@@ -313,6 +351,13 @@ pub fn open_quorum(
 ) -> Result<(Quorum, Uuid), StartError> {
     let mut options = quorum::Options::new(beginning.node, endpoints);
     options.compact_after_bytes = config.cluster.checkpoint_after_bytes;
+    options.named_voters = config.cluster.named.iter().filter_map(|node| node.id).collect();
+    if options.named_voters.len() > quorum::VOTERS_MAX {
+        tracing::warn!(
+            "controller.quorum.voters names more than {0} nodes: only {0} of them get votes",
+            quorum::VOTERS_MAX
+        );
+    }
     if beginning.continues_kafka {
         replacing::continue_quorum(disk, config, &options)?;
     }

@@ -9,6 +9,9 @@ use super::address::is_loopback;
 /// The versions of the protocol between Ottla's nodes that this program speaks. A node that supports only older ones can't join.
 pub const PROTOCOL_VERSIONS: RangeInclusive<i16> = 1..=1;
 
+/// The end of a refusal for which a node that replaces another one only has to wait.
+const STILL_RUNS: &str = ", and still counts as running. A node that replaces it is taken when its session has ended";
+
 /// A node that asks to join a cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Joining<'a> {
@@ -73,10 +76,7 @@ pub enum JoinError {
     #[error("this ottla is too old for the cluster: install the version that the other nodes have")]
     TooOld,
     /// Another node has the id.
-    #[error(
-        "the node at {host}:{port} has node.id={id} already: choose another node.id, or remove the key, and the cluster chooses one. If \
-         this node replaces the other, stop that one first"
-    )]
+    #[error("the node at {host}:{port} has node.id={id} already{STILL_RUNS}")]
     IdInUse {
         /// The id that both nodes have.
         id: BrokerId,
@@ -86,10 +86,7 @@ pub enum JoinError {
         port: u16,
     },
     /// Another node tells others the same address.
-    #[error(
-        "node {id} tells others to connect to {host}:{port}, too: set another advertised.listeners for one of them. If this node \
-         replaces node {id}, stop that one first"
-    )]
+    #[error("node {id} tells others to connect to {host}:{port}, too{STILL_RUNS}")]
     AddressInUse {
         /// The id of the other node.
         id: BrokerId,
@@ -163,6 +160,17 @@ impl JoinError {
     /// its earlier life has ended.
     pub fn is_retriable(&self) -> bool {
         matches!(self, JoinError::IdInUse { .. } | JoinError::AddressInUse { .. })
+    }
+}
+
+/// Returns the text of a refusal for a node that has waited longer than a session in vain, so that it replaces no stopped node.
+pub fn with_last_advice(refusal: String) -> String {
+    match refusal.strip_suffix(STILL_RUNS) {
+        Some(conflict) => format!(
+            "{conflict}, and it keeps running. If this node replaces it, stop it first. Otherwise give this node a node.id and an \
+             advertised address of its own; without the key, the cluster chooses an id"
+        ),
+        None => refusal,
     }
 }
 
@@ -272,10 +280,9 @@ mod tests {
         assert_eq!(admitted(&joining(None), &full), Ok(2));
         let refused = admit(&joining(Some(5)), CLUSTER, &members).unwrap_err();
         assert!(refused.is_retriable());
-        assert!(
-            refused.to_string().starts_with("the node at b:9092 has node.id=5 already: choose another"),
-            "{refused}"
-        );
+        let text = refused.to_string();
+        assert!(text.starts_with("the node at b:9092 has node.id=5 already") && text.ends_with("has ended"), "{text}");
+        assert!(with_last_advice(text).contains("give this node a node.id"));
     }
 
     #[test]

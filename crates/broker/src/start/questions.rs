@@ -9,15 +9,16 @@ use metadata::Endpoint;
 use net::outgoing::{Address, Protection};
 use record::Uuid;
 use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wire::messages::broker_registration::Listener;
 use wire::messages::join_cluster::JoinClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 
 use super::address::OwnAddresses;
 use super::asking::{JoinAnswer, ask_state, ask_to_join, connect_options};
+use super::error::StartError;
 use super::founding::{Membership, NodeState, Starting};
-use super::joining::PROTOCOL_VERSIONS;
+use super::joining::{PROTOCOL_VERSIONS, with_last_advice};
 
 /// The longest time that a node which has no cluster waits for each answer.
 pub const PATIENCE: Duration = Duration::from_secs(2);
@@ -34,6 +35,27 @@ pub struct Asking<'a> {
     pub directory: Option<Uuid>,
 }
 
+/// The refusals of a cluster to take this node, which may pass.
+#[derive(Default)]
+pub struct Refusals {
+    since: Option<Instant>,
+}
+
+impl Refusals {
+    /// Takes a refusal. Returns a sentence for the log if the node is to ask again, or the error with which it gives up.
+    pub fn endure(&mut self, config: &Config, reason: String, is_retriable: bool) -> Result<String, StartError> {
+        // The session of a replaced node ends in time, also if a new active controller has begun it anew.
+        let patience = 2 * config.cluster.times.session_timeout + PATIENCE;
+        match is_retriable {
+            false => Err(StartError::NotTaken(reason)),
+            true if self.since.get_or_insert_with(Instant::now).elapsed() > patience => {
+                Err(StartError::NotTaken(with_last_advice(reason)))
+            }
+            true => Ok(format!("the cluster doesn't take this node yet: {reason}")),
+        }
+    }
+}
+
 /// Asks all named nodes for their states at the same time, and stores the answers in `starting`.
 pub async fn ask_all(asking: &Asking<'_>, starting: &mut Starting, patience: Duration) {
     let request = NodeStateRequest {
@@ -41,6 +63,7 @@ pub async fn ask_all(asking: &Asking<'_>, starting: &mut Starting, patience: Dur
         cluster_id: starting.stored.map(|stored| stored.cluster).unwrap_or_default(),
         node_id: starting.own_id().unwrap_or_default().0,
         directory_id: starting.directory,
+        roster: &[],
     };
     let mut answers = JoinSet::new();
     for (at, node) in asking.config.cluster.named.iter().enumerate() {
@@ -62,7 +85,7 @@ pub async fn ask_all(asking: &Asking<'_>, starting: &mut Starting, patience: Dur
 
 /// Returns whether the name in `address` has an IP address of this machine, and one of the node's ports. Without an answer of DNS
 /// within `patience`, the address counts as that of another node.
-async fn is_own(own: Arc<OwnAddresses>, Address { host, port }: Address, patience: Duration) -> bool {
+pub async fn is_own(own: Arc<OwnAddresses>, Address { host, port }: Address, patience: Duration) -> bool {
     let resolve = move || (host, port).to_socket_addrs().is_ok_and(|mut all| all.any(|one| own.has_resolved(one)));
     matches!(timeout(patience, spawn_blocking(resolve)).await, Ok(Ok(true)))
 }
@@ -72,13 +95,13 @@ pub async fn join(
     asking: &Asking<'_>,
     starting: &Starting,
     endpoints: &[Endpoint],
-    (cluster, through): (Uuid, &[String]),
+    (cluster, through): (Uuid, &[Address]),
 ) -> JoinAnswer {
     let named = || asking.config.cluster.named.iter().map(|node| &node.address);
     if starting.finds_kafka() {
         // Apache Kafka's controllers take a broker when it registers.
         let node = starting.own_id().expect("a node without an id is refused before");
-        let controllers = through.join(",");
+        let controllers = through.iter().map(Address::to_string).collect::<Vec<_>>().join(",");
         tracing::info!(%cluster, %node, controllers, "the controllers are those of Apache Kafka: this node is only a broker");
         return JoinAnswer::Taken {
             membership: Membership { cluster, node },
@@ -104,8 +127,8 @@ pub async fn join(
     };
     let options = connect_options(asking.protection.clone(), PATIENCE);
     let mut answer = JoinAnswer::Nothing("no member was asked".to_owned());
-    for member in named().filter(|named| through.contains(&named.to_string())) {
-        answer = ask_to_join(&address(member), &options, &request).await;
+    for member in through {
+        answer = ask_to_join(member, &options, &request).await;
         if !matches!(answer, JoinAnswer::Nothing(_)) {
             break;
         }

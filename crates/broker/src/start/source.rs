@@ -7,11 +7,11 @@ use config::Config;
 use controller::{Controller, Now, UpkeepOptions};
 use host::{Clock, Disk, Rng};
 use metadata::decide::ReplicaDefaults;
-use metadata::{Endpoint, Image, Voter, VoterEndpoint};
+use metadata::{Endpoint, Image, Voter};
 use observer::{Address, Observer};
 use record::Uuid;
 
-use super::address::endpoints_for_nodes;
+use super::address::{endpoints_for_nodes, voter_endpoints};
 use super::beginning::{Beginning, open_quorum};
 use super::directories::Directories;
 use super::error::StartError;
@@ -105,14 +105,4 @@ fn controller_options(config: &Config) -> controller::Options {
             chooses_min_in_sync: default_replicas::chooses_min_in_sync(config, &Image::default()),
         },
     }
-}
-
-/// Returns the addresses at which other members of the quorum reach this node, which has these listeners for them.
-fn voter_endpoints(endpoints: &[Endpoint]) -> Vec<VoterEndpoint> {
-    let endpoint = |own: &Endpoint| VoterEndpoint {
-        listener: Arc::clone(&own.listener),
-        host: Arc::clone(&own.host),
-        port: own.port,
-    };
-    endpoints.iter().map(endpoint).collect()
 }

@@ -9,7 +9,8 @@ use config::{Authorization, Config};
 use controller::MetadataLogReader;
 use host::{Disk, Pool};
 use metadata::decide::RegisterBroker;
-use metadata::records::RegisterControllerRecord;
+use metadata::features::ONLY_CONTROLLER;
+use metadata::records::{FeatureRange, RegisterControllerRecord};
 use net::outgoing::Protection;
 use observer::Timing;
 use tokio::sync::watch;
@@ -30,7 +31,7 @@ use crate::logs_open::LogsOpen;
 use crate::metrics::Metrics;
 use crate::observe::Observed;
 use crate::partition::flushing::FLUSHES_MAX;
-use crate::peers::{ClusterError, Connecting, Follower, LedPartitions, Living, Peers, ReplicaDirs};
+use crate::peers::{ClusterError, Connecting, Follower, LedPartitions, Living, Origin, Peers, ReplicaDirs};
 use crate::tasks::{TasksSignal, signal_channel};
 use crate::transactions::Route;
 use crate::view::View;
@@ -106,6 +107,7 @@ pub fn start_threads(
         max_lag: config.replication.max_lag,
         clock: metrics.clock.clone(),
     };
+    let origin = Origin::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
     let (registration, doubts) =
@@ -138,6 +140,7 @@ pub fn start_threads(
     let living = Living { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
     let parts = SourceParts {
         peers: &peers,
+        origin,
         log_dirs: &log_dirs,
         logs_open: &logs_open,
         metrics,
@@ -155,6 +158,7 @@ pub fn start_threads(
 /// The parts of a node that the source of the cluster metadata uses.
 struct SourceParts<'p> {
     peers: &'p Peers,
+    origin: Origin,
     log_dirs: &'p Arc<LogDirs>,
     logs_open: &'p Arc<LogsOpen>,
     metrics: &'p Arc<Metrics>,
@@ -175,7 +179,8 @@ fn start_source(
     registration: RegisterBroker,
     hosting: &Inbox,
 ) -> Result<RunningSource, StartError> {
-    let SourceParts { peers, log_dirs, logs_open, metrics, state, has_broker, first_users, authorization } = parts;
+    let SourceParts { peers, origin, log_dirs, logs_open, metrics, state, has_broker, first_users, authorization } =
+        parts;
     let (controller, own, end_points) = match joined.source {
         MetadataSource::Controller { controller, own, endpoints } => (*controller, own, endpoints),
         MetadataSource::Elsewhere(observer) => {
@@ -194,14 +199,15 @@ fn start_source(
             });
         }
     };
+    let role = (!has_broker).then(|| FeatureRange { name: ONLY_CONTROLLER.into(), ..FeatureRange::default() });
     peers.set_controller(RegisterControllerRecord {
         controller_id: own.node,
         incarnation_id: registration.incarnation,
         zk_migration_ready: false,
         end_points,
-        features: registration.features.clone(),
+        features: registration.features.iter().cloned().chain(role).collect(),
     });
-    peers.set_own(own);
+    peers.set_own(own, origin);
     let (outgoing, leaving, metadata_log) = (peers.clone(), peers.clone(), controller.log());
     let mut decisions = Decisions {
         controller,

@@ -176,3 +176,30 @@ fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
     let passed = cluster.now.monotonic - died_at;
     assert!((8_800..=9_500).contains(&passed.as_millis()), "the time of the election does not count twice: {passed:?}");
 }
+
+#[test]
+fn a_node_that_has_just_stopped_gets_no_vote() {
+    let mut cluster = Cluster::default();
+    cluster.start(1, Start::Bootstrap);
+    cluster.join(2);
+    let stopped = cluster.nodes.remove(&2).unwrap();
+    cluster.join(3);
+    assert_eq!(cluster.voters(), [1]);
+    let refused = cluster.ask(Request::Members(Change::AddVoter(stopped.quorum().member()))).unwrap_err();
+    assert!(refused.to_string().contains("node 2 doesn't answer"), "{refused}");
+    cluster.nodes.insert(2, stopped);
+    cluster.run_for(50);
+    assert_eq!(cluster.voters(), [1, 2, 3]);
+}
+
+#[test]
+fn a_voter_that_the_majority_needs_keeps_its_vote() {
+    let mut cluster = Cluster::default();
+    cluster.start(1, Start::Bootstrap);
+    [2, 3].into_iter().for_each(|node| cluster.join(node));
+    let stopped = cluster.nodes.remove(&3).unwrap().quorum().member();
+    let refused = cluster.ask(Request::Members(Change::Demote(cluster.nodes[&2].quorum().member()))).unwrap_err();
+    assert!(refused.to_string().contains("first start or remove node 3"), "{refused}");
+    assert_eq!(cluster.ask(Request::Members(Change::Demote(stopped))), Ok(Answer::Members));
+    assert_eq!(cluster.voters(), [1, 2]);
+}

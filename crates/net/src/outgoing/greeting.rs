@@ -17,12 +17,12 @@ type GreetingResult = Pin<Box<dyn Future<Output = Result<(), LinkFailure>> + Sen
 
 /// Returns the greeting of a node that describes itself by `own`. It refuses nodes of other clusters, nodes with another id than the
 /// expected one, and nodes that do not support the version of the protocol in `own`. Apache Kafka's nodes close the connection.
-pub fn greeting_of(own: NodeStateRequest) -> Greeting {
+pub fn greeting_of(own: NodeStateRequest<'static>) -> Greeting {
     Arc::new(move |connection, expected| {
         let own = own.clone();
         Box::pin(async move {
             let response = connection.call_unlisted(&own).await?;
-            match refusal(&own, expected, &response.read()?) {
+            match greeting_refusal(&own, expected, &response.read()?) {
                 None => Ok(()),
                 Some(reason) => Err(LinkFailure::Refused { address: connection.address().clone(), reason }),
             }
@@ -31,7 +31,11 @@ pub fn greeting_of(own: NodeStateRequest) -> Greeting {
 }
 
 /// Returns the reason why the responding `node` is not the right one, as a clause about it; `None` if it is.
-fn refusal(own: &NodeStateRequest, expected: Option<i32>, node: &NodeStateResponse<'_>) -> Option<String> {
+pub fn greeting_refusal(
+    own: &NodeStateRequest<'_>,
+    expected: Option<i32>,
+    node: &NodeStateResponse<'_>,
+) -> Option<String> {
     let no_cluster = NodeStateRequest::default().cluster_id;
     if !node.error_code.is_none() {
         let reason = node.error_message.unwrap_or_else(|| node.error_code.message());
@@ -58,8 +62,8 @@ mod tests {
         let ours = "MkU3OEVBNTcwNTJENDM2Qg".parse().unwrap();
         let own = NodeStateRequest { cluster_id: ours, protocol_version: 1, ..NodeStateRequest::default() };
         let right = NodeStateResponse { cluster_id: ours, node_id: 2, ..NodeStateResponse::default() };
-        assert_eq!(refusal(&own, Some(2), &right), None);
-        assert_eq!(refusal(&own, None, &right), None);
+        assert_eq!(greeting_refusal(&own, Some(2), &right), None);
+        assert_eq!(greeting_refusal(&own, None, &right), None);
         let theirs = "4L6g3nShT-eMCtK--X86sw".parse().unwrap();
         let rows = [
             (NodeStateResponse { node_id: 3, ..right.clone() }, "is node 3 instead of node 2"),
@@ -76,7 +80,7 @@ mod tests {
             ),
         ];
         for (node, expected) in rows {
-            let reason = refusal(&own, Some(2), &node).unwrap();
+            let reason = greeting_refusal(&own, Some(2), &node).unwrap();
             assert!(reason.contains(expected), "{reason}");
         }
     }

@@ -23,7 +23,7 @@ fn applied() -> Applied {
     let mut removed = Removed::default();
     removed.push(Uuid([3; 16]));
     let conf_state = (vec![first], vec![second]).into();
-    Applied { position: Position { index: 6, term: 2 }, conf_state, members, image, removed }
+    Applied { position: Position { index: 6, term: 2 }, conf_state, members, voters_since: 6, image, removed }
 }
 
 #[test]

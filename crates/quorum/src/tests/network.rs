@@ -19,9 +19,12 @@ pub(super) struct Network {
     pub(super) lose_snapshots: bool,
     /// The pairs of sender and receiver between which messages are lost.
     pub(super) cut: BTreeSet<(i32, i32)>,
+    /// If set, a message arrives only if it has the present address of its receiver.
+    pub(super) checks_addresses: bool,
     in_transit: VecDeque<Message>,
     /// The number of starts so far. Each gets other ids.
     starts: u64,
+    ports: BTreeMap<i32, u16>,
 }
 
 impl Network {
@@ -33,8 +36,10 @@ impl Network {
             silent: BTreeSet::new(),
             lose_snapshots: false,
             cut: BTreeSet::new(),
+            checks_addresses: false,
             in_transit: VecDeque::new(),
             starts: 0,
+            ports: BTreeMap::new(),
         };
         network.start(1, Start::Bootstrap, disk());
         network
@@ -50,10 +55,10 @@ impl Network {
         network
     }
 
-    /// Starts a node, whose port depends on the number of starts so far.
+    /// Starts a node, at the port that it had before.
     pub(super) fn start(&mut self, node: i32, start: Start, disk: SimDisk) {
         self.starts += 1;
-        let port = 9000 + self.starts as u16;
+        let port = *self.ports.entry(node).or_insert(9000 + self.starts as u16);
         let endpoints = vec![VoterEndpoint { listener: "CONTROLLER".into(), host: "localhost".into(), port }];
         let options = Options { endpoints, ..options(node, start) };
         self.nodes.insert(node, open_with(&disk, &options, 10 * self.starts).unwrap());
@@ -66,8 +71,9 @@ impl Network {
         self.change(&Change::AddLearner(self.nodes[&node].member()));
     }
 
-    /// Starts a node again with its disk.
+    /// Starts a node again with its disk, at another port.
     pub(super) fn restart(&mut self, node: i32) {
+        self.ports.remove(&node);
         self.nodes.remove(&node);
         self.start(node, Start::Join, self.disks[&node].fork_after_process_crash());
     }
@@ -137,6 +143,9 @@ impl Network {
             return;
         }
         if message.is_snapshot() && self.lose_snapshots {
+            return;
+        }
+        if self.checks_addresses && self.nodes.get(&to).is_some_and(|node| port(&node.member()) != port(message.to())) {
             return;
         }
         let decoded = Message::decode(&message.encode()).unwrap();

@@ -12,7 +12,7 @@ use crate::{Array, ErrorCode, Message};
 /// A request of a starting node for the state of another node.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20003, versions = 0..=0, flexible = 0..)]
-pub struct NodeStateRequest {
+pub struct NodeStateRequest<'a> {
     /// The highest version of the protocol between nodes that the starting node supports.
     pub protocol_version: i16,
     /// The id of the cluster that the starting node belongs to; zero if its directories are empty.
@@ -22,6 +22,10 @@ pub struct NodeStateRequest {
     pub node_id: i32,
     /// The id of the log directory in which the starting node has its metadata log.
     pub directory_id: Uuid,
+    /// The members of the quorum as the asking node knows them, in the encoding of the consensus; empty from a node that doesn't run
+    /// yet, and from older releases.
+    #[kafka(tag = 0)]
+    pub roster: &'a [u8],
 }
 
 /// The cluster that a node belongs to, and the controllers that the node knows.
@@ -52,6 +56,10 @@ pub struct NodeStateResponse<'a> {
     pub active_controller_id: i32,
     /// The controllers that the responding node knows.
     pub controllers: Array<'a, Controller<'a>>,
+    /// The members of the quorum as the responding node knows them, in the encoding of the consensus; empty for a node of another
+    /// cluster, and from older releases.
+    #[kafka(tag = 0)]
+    pub roster: &'a [u8],
 }
 
 /// A controller of the cluster, with its addresses.

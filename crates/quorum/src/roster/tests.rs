@@ -1,0 +1,67 @@
+use metadata::VoterEndpoint;
+
+use super::*;
+use record::BrokerId;
+
+/// Returns the member in `word`: a node id, with `'` if it has its second directory.
+fn member(word: &str) -> Voter {
+    let node: u8 = word[..1].parse().unwrap();
+    let endpoints = vec![VoterEndpoint { listener: "L".into(), host: "h".into(), port: node.into() }];
+    let directory = Uuid([node + if word.contains('\'') { 100 } else { 0 }; 16]);
+    Voter { node: BrokerId(node.into()), directory, endpoints, ..Voter::default() }
+}
+
+/// Returns the roster in `text`: the node, its voters, its learners, and the range of indexes for which it knows those voters.
+/// `leads` or `follows` at the end says that it has a leader.
+fn roster(text: &str) -> Roster {
+    let parts: Vec<&str> = text.split('|').map(str::trim).collect();
+    let members = |part: &str| part.split_whitespace().map(member).collect();
+    let (since, applied) = parts[3].split_once("..").unwrap();
+    let (voters_since, applied) = (since.parse().unwrap(), applied.parse().unwrap());
+    let (is_active, has_leader) = (parts.get(4) == Some(&"leads"), parts.len() > 4);
+    Roster {
+        own: member(parts[0]),
+        first_directory: member(&parts[0][..1]).directory,
+        has_vacated: false,
+        voters: members(parts[1]),
+        learners: members(parts[2]),
+        standing: Standing { applied, stored: applied, voters_since, is_active, has_leader, ..Standing::default() },
+    }
+}
+
+#[test]
+fn the_side_that_went_back_in_time_gives_way() {
+    use Verdict::*;
+    for (case, one, other, verdicts) in [
+        ("in step", "1|1 2 3||9..20|leads", "2|1 2 3||9..19|follows", [Current, Current]),
+        ("behind", "1|1 2 3||9..20|leads", "2|1|2 3|1..5", [Current, Current]),
+        ("new member", "1|1|2|1..20|leads", "2|||0..0", [Current, Current]),
+        ("shrunk to one", "1|1|2 3|30..40|leads", "2|1 2 3||9..20|leads", [Current, Current]),
+        ("backup from the time alone", "1|1||1..5", "2|1 2 3||9..20", [Outdated, Current]),
+        ("that has run long", "1|1||1..900|leads", "2|1 2 3||9..20|leads", [Outdated, Current]),
+        ("and the others lack a leader", "1|1||1..900|leads", "2|1 2 3||9..20", [Outdated, Current]),
+        ("and its disk was replaced", "1|1||1..900|leads", "2|1' 2 3||15..20|leads", [Forgotten, Current]),
+        ("the same without a leader", "1|1||1..900|leads", "2|1' 2 3||15..20", [Current, Current]),
+        ("backup of the only voter", "1|1|2|1..10", "2|1|2|1..20", [Outdated, Current]),
+        ("two backups", "2|1 2 3|4 5|9..40|leads", "4|1 4 5|2 3|30..35|leads", [Outdated, Current]),
+        ("removed learner", "4|1 2 3|4|9..20", "1|1 2 3||9..30|leads", [Forgotten, Current]),
+        ("removed voter", "3|1 2 3||9..20", "1|1 2 4||25..30|leads", [Forgotten, Current]),
+        ("deposed leader", "4|1 2 3|4|22..30", "1|1 2 3||9..20|leads", [Current, Current]),
+        ("recovered from a lagging node", "4|1 2 3|4|25..30", "1'|1'||20..22|leads", [Forgotten, Current]),
+        ("lost voters return", "2|1 2 3||9..90|leads", "1'|1'||20..22|leads", [Forgotten, Current]),
+        ("to a rejoined node", "2|1 2 3|4|25..90|leads", "4'|1' 4' 5||22..30", [Current, Current]),
+    ] {
+        let (one, other) = (roster(one), roster(other));
+        assert_eq!([one.judge(&other), other.judge(&one)], verdicts, "{case}");
+    }
+}
+
+#[test]
+fn a_roster_is_decoded_as_encoded_and_a_part_of_one_is_refused() {
+    let mut sent = Roster { has_vacated: true, ..roster("2'|1 2' 3|4|9..20|follows") };
+    sent.standing.moved.push(member("3"));
+    let bytes = sent.encode();
+    assert_eq!(Roster::decode(&bytes), Ok(sent.clone()));
+    assert_eq!(Roster::decode(&[&bytes[..], b"later fields"].concat()), Ok(sent));
+    assert!((0..bytes.len()).all(|len| Roster::decode(&bytes[..len]).is_err()));
+}
