@@ -114,13 +114,18 @@ fn outage(nodes: &mut Nodes, fault: Fault, id: i32) -> Result<Duration> {
 /// Writes a record to each partition of `topic`, as soon as one of the nodes at `addresses` leads it.
 fn write_to_all(addresses: &[String], topic: &str) -> Result<()> {
     let (records, deadline) = (batch(&random(100), 100), Instant::now() + PATIENCE);
+    // All partitions have the same replicas, and so the same leader.
+    let mut connection = None;
     for partition in 0..PARTITIONS {
         loop {
-            let leader = leader_of(addresses, topic, partition).filter(|leader| addresses.contains(leader));
-            let mut leader = leader.and_then(|leader| Connection::try_to(&leader).ok());
-            if leader.is_some() && attempt(addresses, topic, partition, &records, &mut leader).is_ok() {
+            connection = connection.or_else(|| {
+                let leader = leader_of(addresses, topic, partition).filter(|leader| addresses.contains(leader))?;
+                Connection::try_to(&leader).ok()
+            });
+            if connection.is_some() && attempt(addresses, topic, partition, &records, &mut connection).is_ok() {
                 break;
             }
+            connection = None;
             ensure!(Instant::now() < deadline, "{topic}-{partition} takes no writes");
             sleep(RETRY);
         }

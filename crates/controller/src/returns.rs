@@ -31,6 +31,8 @@ struct History {
     /// The time since which the broker is in service; `None` while it isn't.
     serves_since: Option<Duration>,
     failures: u32,
+    /// The epoch of the broker's registration at its latest failure.
+    failed_in: Option<i64>,
     /// `true` if the broker may lack leaderships because it was away.
     is_owed: bool,
 }
@@ -73,7 +75,9 @@ impl History {
     fn observe(&mut self, broker: &Broker, serves: bool, counts: bool, now: Duration) {
         if let Some(since) = self.serves_since.take_if(|_| !serves || self.epoch != broker.epoch) {
             let earlier = if now >= since + MEMORY { 0 } else { self.failures };
-            self.failures = earlier + u32::from(counts && !broker.in_controlled_shutdown);
+            // A new process answers probes before it has registered, so the old registration seems to fail twice.
+            let is_same_failure = self.failed_in.replace(self.epoch) == Some(self.epoch) && now < since + PROBATION;
+            self.failures = earlier + u32::from(counts && !is_same_failure && !broker.in_controlled_shutdown);
         }
         if serves && self.serves_since.is_none() {
             (self.serves_since, self.is_owed) = (Some(now), true);

@@ -145,6 +145,24 @@ fn without_a_controller_a_leader_acknowledges_as_long_as_its_followers_copy() {
     write_until(nodes.node(2), (&topic, 0), 1, None);
 }
 
+/// The follower stays in sync until its session ends, because too few would be left. The leader must not wait for it.
+#[test]
+fn records_with_acks_1_wait_only_for_the_next_controller_if_the_follower_died_with_the_last_one() {
+    let Some(mut nodes) = start(&[&[&ENDLESS_SESSION[..], &["--set", "min.insync.replicas=2"]].concat()[..]; 3]) else {
+        return;
+    };
+    let dead = controller(nodes.node(1)).0;
+    let leader = nodes.others(dead)[0];
+    let topic = create(&nodes, leader, &[&[leader, dead]]);
+    write_until(nodes.node(leader), (&topic, 0), -1, None);
+    let request = produce_request(&topic, 0, batch::encode(Identity::NONE, &[Record::of("one")])).with_acks(1);
+    let mut connection = Connection::open(nodes.node(leader));
+    nodes.node_mut(dead).kill();
+    for _ in 0..20 {
+        base_offset(&connection.call(PRODUCE, &request)).unwrap();
+    }
+}
+
 /// The firewall resets the connections between one node and the others, so each side takes the other for dead.
 #[test]
 fn a_firewall_that_refuses_connections_loses_no_partition_and_leaves_one_leader() {
@@ -202,8 +220,8 @@ fn clients_that_keep_the_controller_busy_do_not_depose_it() {
 fn no_broker_is_fenced_while_the_node_of_the_controller_opens_many_logs() {
     let session = ["--set", "broker.session.timeout.ms=2000", "--set", "broker.heartbeat.interval.ms=200"];
     let Some(nodes) = start(&[&session[..]; 2]) else { return };
-    let topics = [(); 2].map(|()| create(&nodes, 1, &[&[1][..]; 6000]));
-    write_until(nodes.node(1), (&topics[1], 5999), -1, None);
+    let topic = create(&nodes, 1, &[&[1][..]; 6000]);
+    write_until(nodes.node(1), (&topic, 5999), -1, None);
     let said = nodes.node(1).stderr();
     assert!(!said.contains("is fenced"), "{said}");
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use host::Clock;
 use record::{Offset, PartitionIndex, Uuid};
+use tokio::sync::Notify;
 
 /// The time for which followers may lack records of a leader without a lease, until it takes them for lost and refuses further records.
 const FOLLOWERS_LOST: Duration = Duration::from_secs(1);
@@ -21,6 +22,7 @@ const ENDLESS: u64 = u64::MAX;
 pub struct Lease {
     /// The end of the lease, in milliseconds on the monotonic clock.
     until_ms: AtomicU64,
+    renewals: Notify,
     /// The oldest record of each partition that was taken without a lease and may not be committed, with the time of that.
     unconfirmed: Mutex<Unconfirmed>,
 }
@@ -31,14 +33,14 @@ type Unconfirmed = HashMap<(Uuid, PartitionIndex), (Offset, Duration)>;
 #[derive(Debug, Clone, Copy)]
 pub struct LogEnds {
     /// The end that all replicas in sync have.
-    pub high_watermark: Offset,
+    pub copied: Offset,
     /// The offset that the next record gets.
     pub log_end: Offset,
 }
 
 impl Default for Lease {
     fn default() -> Lease {
-        Lease { until_ms: AtomicU64::new(ENDLESS), unconfirmed: Mutex::default() }
+        Lease { until_ms: AtomicU64::new(ENDLESS), renewals: Notify::new(), unconfirmed: Mutex::default() }
     }
 }
 
@@ -49,10 +51,22 @@ impl Lease {
         until_ms == ENDLESS || clock.monotonic().as_millis() < u128::from(until_ms)
     }
 
+    /// Waits until the broker has a lease.
+    pub async fn held(&self, clock: &Clock) {
+        loop {
+            let renewed = self.renewals.notified();
+            if self.is_held(clock) {
+                return;
+            }
+            renewed.await;
+        }
+    }
+
     /// Lets the lease last until this time on the monotonic clock.
     pub(super) fn renew(&self, until: Duration) {
         self.until_ms.store(until.as_millis() as u64, Relaxed);
         *self.unconfirmed() = HashMap::new();
+        self.renewals.notify_waiters();
     }
 
     /// Ends the lease now.
@@ -64,7 +78,7 @@ impl Lease {
     pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LogEnds, now: Duration) -> bool {
         let mut unconfirmed = self.unconfirmed();
         let (oldest, since) = unconfirmed.entry(partition).or_insert((ends.log_end, now));
-        if ends.high_watermark > *oldest || ends.high_watermark == ends.log_end {
+        if ends.copied > *oldest || ends.copied >= ends.log_end {
             (*oldest, *since) = (ends.log_end, now);
         }
         now < *since + FOLLOWERS_LOST
@@ -82,7 +96,7 @@ mod tests {
     #[test]
     fn a_partition_takes_records_as_long_as_its_followers_copy_them() {
         let lease = Lease::default();
-        for (ms, high_watermark, log_end, expected) in [
+        for (ms, copied, log_end, expected) in [
             (0, 5, 5, true),
             (60_000, 6, 6, true),
             (60_900, 6, 7, true),
@@ -91,7 +105,7 @@ mod tests {
             (99_000, 9, 10, false),
             (99_001, 10, 10, true),
         ] {
-            let ends = LogEnds { high_watermark: Offset(high_watermark), log_end: Offset(log_end) };
+            let ends = LogEnds { copied: Offset(copied), log_end: Offset(log_end) };
             let is_followed = lease.is_followed((Uuid([1; 16]), PartitionIndex(0)), ends, Duration::from_millis(ms));
             assert_eq!(is_followed, expected, "at {ms} ms");
         }

@@ -42,6 +42,8 @@ pub async fn live(peers: &Peers, mut living: Living) -> LifeEnd {
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
     peers.0.lease.end();
+    // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
+    let mut is_behind = false;
     loop {
         life.applied(&living.images.borrow_and_update());
         if *living.logs_open.borrow_and_update() {
@@ -66,21 +68,22 @@ pub async fn live(peers: &Peers, mut living: Living) -> LifeEnd {
                 } else {
                     peers.0.lease.end()
                 }
+                is_behind = !beat.renews_lease && matches!(beat.answer, LifeAnswer::Heartbeat { is_fenced: false, .. });
                 connection = beat.connection;
                 beat.answer
             }
             Action::End(end) => return end,
             Action::Wait(until) => {
-                let has_lost_controller = tokio::select! {
+                let needs_lease = tokio::select! {
                     () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
-                    _ = living.images.changed() => false,
+                    _ = living.images.changed() => is_behind,
                     Ok(()) = living.logs_open.changed() => false,
                     Ok(()) = stopping.changed() => false,
                     Ok(()) = active.changed() => true,
                     () = closed(connection.as_deref()) => true,
                 };
                 // A controller that sees its own connection closed may replace this broker at once.
-                if has_lost_controller {
+                if needs_lease {
                     connection = None;
                     peers.0.lease.end();
                     life.hurry(living.clock.monotonic());

@@ -264,7 +264,7 @@ impl PartitionAppend {
     /// when the append failed.
     pub fn ack_point(&self, safety: Safety) -> Option<AckPoint> {
         let point = self.ack_point.as_ref().ok()?;
-        Some(if safety.needs_commit(&self.partition) { *point } else { point.of_leader() })
+        Some(safety.ack_point(*point, &self.partition))
     }
 }
 

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use metadata::Image;
+use record::Offset;
 use wire::ErrorCode;
 
 use crate::errors::KafkaError;
 use crate::node::Node;
-use crate::partition::Partition;
+use crate::partition::{AckPoint, Partition};
 use crate::peers::LogEnds;
 
 /// The longest time for which a request with `acks=1` waits for followers. The client then looks for another leader.
@@ -20,6 +21,8 @@ pub enum Safety {
     Leader,
     /// All replicas in sync, however few: `acks=1` on a broker without a lease, which may have been replaced.
     Followers,
+    /// The leader alone, if it still leads: `acks=1` on a broker that got a lease after the append.
+    SameLeader,
     /// All replicas in sync, and at least `min.insync.replicas`: `acks=all`.
     InSync,
 }
@@ -39,13 +42,15 @@ impl Safety {
         if self == Safety::Followers { wanted.min(FOLLOWERS_TIMEOUT) } else { wanted }
     }
 
-    /// Returns whether an acknowledgement for `partition` waits for its high watermark.
-    pub fn needs_commit(self, partition: &Partition) -> bool {
+    /// Returns the state that `partition` must reach for this safety. `committed` is the state in which all replicas in sync have the
+    /// records.
+    pub fn ack_point(self, committed: AckPoint, partition: &Partition) -> AckPoint {
         match self {
-            Safety::Leader => false,
+            Safety::Leader => committed.of_leader(),
+            Safety::InSync => committed,
             // The high watermark stands still while too few replicas are in sync.
-            Safety::Followers => partition.in_sync_count() != Some(1),
-            Safety::InSync => true,
+            Safety::Followers if partition.check_in_sync().is_ok() => committed,
+            Safety::Followers | Safety::SameLeader => AckPoint { committed: Some(Offset(0)), ..committed },
         }
     }
 
@@ -57,7 +62,7 @@ impl Safety {
                 ErrorCode::NOT_LEADER_OR_FOLLOWER,
                 "this broker has lost its controller and a follower, so another replica may lead the partition",
             )),
-            Safety::Leader | Safety::Followers => Ok(()),
+            Safety::Leader | Safety::Followers | Safety::SameLeader => Ok(()),
         }
     }
 }
@@ -73,9 +78,11 @@ fn may_be_replaced(partition: &Partition, image: &Image, node: &Node) -> bool {
             node.peers.has_lost_session(now) && known.is_some_and(|known| !known.elr().is_empty())
         }
         Some(_) => {
-            let (high_watermark, log_end) = (partition.high_watermark().offset, partition.reader().end().offset);
+            let log_end = partition.reader().end().offset;
+            let in_sync = partition.followers().into_iter().filter(|follower| follower.is_in_sync);
+            let copied = in_sync.map(|follower| follower.end.unwrap_or(Offset(-1))).min().unwrap_or(log_end);
             let key = (partition.topic_id(), partition.index());
-            !node.peers.lease().is_followed(key, LogEnds { high_watermark, log_end }, now)
+            !node.peers.lease().is_followed(key, LogEnds { copied, log_end }, now)
         }
     }
 }

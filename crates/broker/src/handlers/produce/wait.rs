@@ -13,6 +13,7 @@ use wire::ApiKey;
 
 use super::append::PartitionAppend;
 use super::requests::{ProduceRequests, refuse_unsafe};
+use super::safety::Safety;
 use crate::metrics::requests::WaitingRequest;
 use crate::node::Node;
 use crate::partition::{AckPoint, AckWaiter};
@@ -27,7 +28,7 @@ pub fn respond_when_safe(
     close_reason: Option<CloseReason>,
 ) -> net::PendingResponse {
     let timeout = requests.iter().map(|request| request.timeout).max().unwrap_or_default();
-    let safe = Safe {
+    let mut safe = Safe {
         missing: ack_points(&requests, &appended),
         appended,
         deadline: Box::pin(tokio::time::sleep(timeout)),
@@ -35,7 +36,18 @@ pub fn respond_when_safe(
         _waiting: WaitingRequest::begin(ApiKey::PRODUCE),
     };
     Box::pin(async move {
-        let appended = safe.await;
+        let lacks_lease = requests.iter().any(|request| request.safety == Safety::Followers);
+        let appended = tokio::select! {
+            biased;
+            appended = &mut safe => appended,
+            () = node.peers.lease().held(&node.clock), if lacks_lease => {
+                for request in requests.iter_mut().filter(|request| request.safety == Safety::Followers) {
+                    request.safety = Safety::SameLeader;
+                }
+                safe.missing = ack_points(&requests, &safe.appended);
+                (&mut safe).await
+            }
+        };
         refuse_unsafe(&mut requests, &appended, true);
         let write = Box::new(move |outbox: &mut Outbox| {
             requests.iter().for_each(|request| request.respond(&appended, &node, outbox));

@@ -279,6 +279,10 @@ fn a_broker_that_fails_again_and_again_leads_later_each_time() {
     for expected in [2, 10, 20] {
         cluster.kill(4);
         cluster.until(|cluster| cluster.leads(3, 0));
+        // A return that ends at once belongs to the same failure.
+        cluster.bring_back(4);
+        cluster.kill(4);
+        cluster.run_for(100);
         cluster.bring_back(4);
         let took = cluster.until(|cluster| cluster.leads(4, 0));
         assert!(took.abs_diff(expected * 1000) <= 1100, "{took} ms instead of {expected} s");
