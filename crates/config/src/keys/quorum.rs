@@ -11,14 +11,14 @@ pub const KEYS: &[Key<Config>] = &[
     int("broker.heartbeat.interval.ms")
         .default("2000")
         .obeyed(|c: &mut Config, v| put(&mut c.cluster.times.heartbeat_interval, period(v)))
-        .doc("The time between two heartbeats of a broker to the controller."),
+        .doc("The time between two heartbeats of a broker. At most 500 ms, unless broker.session.timeout.ms is set."),
     int("broker.session.timeout.ms")
         .default("9000")
         .obeyed(|c: &mut Config, v| {
             c.cluster.times.suspects_silent = false;
             put(&mut c.cluster.times.session_timeout, period(v))
         })
-        .doc("The time without a heartbeat after which the controller fences a broker."),
+        .doc("The time without a heartbeat after which a broker is fenced. Unless set, a silent one is replaced after 2 s."),
     int("initial.broker.registration.timeout.ms")
         .default("60000")
         .obeyed(|c: &mut Config, v| put(&mut c.cluster.times.registration_timeout, period(v)))

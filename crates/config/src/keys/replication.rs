@@ -19,7 +19,7 @@ pub const KEYS: &[Key<Config>] = &[
             c.replication.returns_leaders = false;
             put(&mut c.replication.balance_interval, seconds(v))
         })
-        .doc("The time between two searches for partitions whose leader isn't the preferred replica."),
+        .doc("The time between two elections of preferred replicas. Unless set, a restart brings one, too."),
     flag("controlled.shutdown.enable")
         .default("true")
         .obeyed(|c: &mut Config, v| put(&mut c.cluster.has_controlled_shutdown, boolean(v)))

@@ -293,6 +293,9 @@ fn setting_a_key_to_its_default_changes_nothing() {
         config.unresolved = Unresolved::default();
         // An empty `authorizer.class.name` says more than none.
         config.authorization = Authorization::default();
+        // An operator who sets these times wants nothing to happen earlier.
+        config.cluster.times.suspects_silent |= key.info().name == "broker.session.timeout.ms";
+        config.replication.returns_leaders |= key.info().name == "leader.imbalance.check.interval.seconds";
         let mut untouched = Config::default();
         untouched.listeners = untouched.unresolved.listeners.resolve().unwrap();
         assert_eq!(format!("{config:?}"), format!("{untouched:?}"), "{}={default}", key.info().name);
