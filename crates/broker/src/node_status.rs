@@ -45,5 +45,7 @@ pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden
         cordoned_brokers: cordoned.map(|broker| broker.id.0).collect(),
         offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
         overridden_settings: overridden.iter().map(setting).collect(),
+        exempts_adding_replicas: view.image().exempts_adding_replicas()
+            && view.image().brokers().all(|broker| broker.is_self_healing()),
     }
 }

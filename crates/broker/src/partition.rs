@@ -28,7 +28,7 @@ pub mod testing;
 mod transactions;
 mod waiters;
 
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -65,6 +65,8 @@ pub struct Partition {
     leadership: SharedLeadership,
     /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
     replication: OnceLock<Box<Replication>>,
+    /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
+    exempts_adding: AtomicBool,
     /// The queue of partitions whose in-sync set should change.
     alterations: AlterationQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
@@ -136,6 +138,7 @@ impl Partition {
             topic_id,
             leadership: SharedLeadership::default(),
             replication: OnceLock::new(),
+            exempts_adding: AtomicBool::new(false),
             alterations,
             settings: ArcSwap::new(settings),
             reader: log.reader(),

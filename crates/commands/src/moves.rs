@@ -1,5 +1,7 @@
 //! Moves of replicas to other brokers: how much is copied, how fast, and how long the rest takes.
 
+pub mod min_in_sync;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, IsTerminal};
 use std::time::Duration;

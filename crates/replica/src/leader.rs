@@ -17,6 +17,8 @@ pub struct Term {
     pub partition_epoch: i32,
     /// The brokers that have replicas of the partition.
     pub replicas: Vec<BrokerId>,
+    /// The members of `replicas` that a reassignment adds (KIP-455).
+    pub adding: Vec<BrokerId>,
     /// The brokers whose replicas are in sync.
     pub isr: Vec<BrokerId>,
 }
@@ -215,6 +217,10 @@ impl Leader {
             AlterationOutcome::Accepted { isr, partition_epoch } if partition_epoch >= self.term.partition_epoch => {
                 self.request = None;
                 self.replace_in_sync(&isr);
+                // The controller may have ended the reassignment with this change, and counts all replicas then.
+                if self.term.adding.iter().all(|id| isr.contains(id)) {
+                    self.term.adding.clear();
+                }
                 self.term = Term { partition_epoch, isr, ..self.term.clone() };
             }
             AlterationOutcome::NotApplied => {
@@ -237,6 +243,11 @@ impl Leader {
     /// Returns the replicas that are in sync, the leader among them, as the controller has committed them.
     pub fn in_sync(&self) -> &[BrokerId] {
         &self.term.isr
+    }
+
+    /// Returns the number of replicas without those that a reassignment adds; at least 1.
+    pub fn established_replicas(&self) -> usize {
+        self.term.replicas.len().saturating_sub(self.term.adding.len()).max(1)
     }
 
     /// Returns the progress of each follower.

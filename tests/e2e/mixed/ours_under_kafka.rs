@@ -63,6 +63,10 @@ fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     let mut nodes = Nodes::of(nodes);
     let (ours, kafkas) = (nodes.node(2), nodes.node(1));
     share_the_work(&nodes, ours, kafkas);
+    let single = nodes.create("single", &["--partitions", "1", "--replication-factor", "1"]);
+    let raised = run(&mut ottla(ours, &["topic", "replicas", "2", &single]), b"");
+    let said = String::from_utf8(raised.stderr).unwrap();
+    assert!(raised.status.success() && said.contains("1 partition may refuse records with acks=all"), "{said}");
     let cluster = shown(ours, &["cluster"]);
     assert_eq!(cluster["controller"], KAFKA);
     assert_eq!(cluster["setting"], quorum, "brokers find only controllers of Apache Kafka");

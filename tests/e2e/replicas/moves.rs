@@ -4,8 +4,10 @@ use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 use super::{LOOK_AGAIN, Nodes};
+use crate::batch::{self, Identity, Record};
 use crate::harness::PATIENCE;
 use crate::operators::http::{address_in, scrape};
+use crate::raw::Connection;
 
 const OBSERVED: [&str; 2] = ["--metrics", "127.0.0.1:0"];
 /// The size of each test's partition in bytes.
@@ -51,6 +53,20 @@ fn the_throttle_of_either_side_slows_a_move_down() {
         assert!(begun.elapsed() > Duration::from_secs(1), "{side}: {:?}", begun.elapsed());
         nodes.assert_equal_logs(&topic);
     }
+}
+
+#[test]
+fn a_partition_takes_records_while_it_gets_its_first_copy() {
+    let Some(nodes) = Nodes::start_with(2, &OBSERVED) else { return };
+    let (topic, leader) = throttled_topic(&nodes, "leader");
+    throttle(&nodes, "leader", 1);
+    nodes.ottla(&["topic", "replicas", "2", &topic, "--no-wait"], "");
+    until_metric(&nodes, leader, "ottla_partition_follower_lag_records", |lag| lag > 0.0);
+    let batch = batch::encode(Identity::NONE, &[Record::of("meanwhile")]);
+    assert_eq!(Connection::open(nodes.node(leader)).produce(&topic, 0, batch), Ok(BYTES as i64 / 1000));
+    until_metric(&nodes, leader, "ottla_under_min_isr_partitions", |count| count == 0.0);
+    let said = nodes.ottla(&["topic", "describe", &topic], "") + &nodes.ottla(&["cluster"], "");
+    assert!(said.contains("is moving") && !said.contains("acks=all"), "{said}");
 }
 
 #[test]

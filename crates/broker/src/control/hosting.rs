@@ -290,6 +290,7 @@ impl Hosting {
                     continue;
                 }
                 let is_new_epoch = |before: &metadata::Partition| before.leader_epoch != metadata.leader_epoch;
+                partition.count_like_controllers(metadata, next.image());
                 partition.follow(metadata, self.broker, self.opener.clock.monotonic());
                 // The leader may know the end of a log that has only moved to another directory, and relies on it for the whole epoch.
                 if before.is_none_or(is_new_epoch) {

@@ -23,7 +23,7 @@ impl Lacking {
         self.leader += usize::from(metadata.leader.is_none());
         if partition.is_led_here() {
             self.in_sync += usize::from(in_sync < replicas);
-            self.min_in_sync += usize::from(in_sync < partition.min_in_sync(replicas));
+            self.min_in_sync += usize::from(partition.check_in_sync().is_err());
             self.moved_replicas += usize::from(metadata.is_reassigning());
         }
     }

@@ -2,11 +2,12 @@
 //! of followers, the high watermark and the in-sync set.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metadata::Image;
 use record::{BrokerId, LeaderEpoch, Offset};
-use replica::{Alteration, AlterationOutcome, FetchError, FollowerFetch, Progress, Term};
+use replica::{Alteration, AlterationOutcome, FetchError, FollowerFetch, Leader, Progress, Term};
 use storage::{Log, LogPosition};
 use wire::ErrorCode;
 
@@ -69,6 +70,7 @@ impl Partition {
             leader_epoch: assignment.leader_epoch,
             partition_epoch: assignment.partition_epoch,
             replicas: assignment.replicas.to_vec(),
+            adding: assignment.adding_replicas().to_vec(),
             isr: assignment.isr.to_vec(),
         };
         if replication.lead(this, term, epoch_start, now) {
@@ -111,8 +113,7 @@ impl Partition {
     pub(super) fn advance_high_watermark(&self) {
         if let Some(replication) = self.replication.get() {
             let settings = self.settings.load();
-            let min_in_sync = settings.topic.min_insync_replicas as usize;
-            replication.advance(|| self.reader.visible_end(&settings.log), min_in_sync);
+            replication.advance(|| self.reader.visible_end(&settings.log), |leader| self.needed_in_sync(leader));
         }
         let high_watermark = self.high_watermark().offset;
         self.reader.forget_ended(high_watermark);
@@ -169,6 +170,7 @@ impl Partition {
     pub fn alteration(&self, image: &Image, max_lag: Duration, now: Duration) -> Option<Alteration> {
         let replication = self.replication.get().filter(|_| self.is_led_here())?;
         let assignment = image.topic_by_id(self.topic_id()).and_then(|topic| topic.partition(self.index()));
+        assignment.into_iter().for_each(|assignment| self.count_like_controllers(assignment, image));
         let may_join = |id| {
             let broker = image.broker(id).filter(|broker| broker.is_active())?;
             // A follower in a failed log directory no longer fetches. It seems to have all records while nothing is written.
@@ -270,13 +272,27 @@ impl Partition {
     /// NOT_ENOUGH_REPLICAS when fewer replicas are in sync.
     pub fn check_in_sync(&self) -> Result<(), ErrorCode> {
         let Some(replication) = self.replication.get() else { return Ok(()) };
-        let enough = replication
-            .with_leader(|leader| leader.in_sync().len() >= self.min_in_sync(leader.followers().count() + 1));
+        let enough = replication.with_leader(|leader| leader.in_sync().len() >= self.needed_in_sync(leader));
         match enough {
             Some(false) => Err(ErrorCode::NOT_ENOUGH_REPLICAS),
             // Without the leadership, the append fails with an error of its own.
             Some(true) | None => Ok(()),
         }
+    }
+
+    /// Decides whether the replicas that `assignment` adds count for `min.insync.replicas`, which depends on the
+    /// controllers in `image`. Call this before [`Partition::follow`]; until then they count, as in Apache Kafka.
+    pub fn count_like_controllers(&self, assignment: &metadata::Partition, image: &Image) {
+        let is_exempt = !assignment.adding_replicas().is_empty() && image.exempts_adding_replicas();
+        self.exempts_adding.store(is_exempt, Ordering::SeqCst);
+    }
+
+    /// Returns the number of replicas that must be in sync for `leader` to commit records.
+    fn needed_in_sync(&self, leader: &Leader) -> usize {
+        self.min_in_sync(match self.exempts_adding.load(Ordering::SeqCst) {
+            true => leader.established_replicas(),
+            false => leader.followers().count() + 1,
+        })
     }
 
     /// Returns the number of replicas that must be in sync before a producer with `acks=all` may write, if the partition has this many.

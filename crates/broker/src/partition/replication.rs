@@ -87,13 +87,14 @@ impl Replication {
     }
 
     /// Raises the high watermark if the replicas in sync have more records than before, and wakes the followers, which don't know it
-    /// yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own log that counts.
-    pub fn advance(&self, own_end: impl FnOnce() -> LogPosition, min_in_sync: usize) {
+    /// yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own log that counts, and
+    /// `min_in_sync` the number of replicas that must be in sync.
+    pub fn advance(&self, own_end: impl FnOnce() -> LogPosition, min_in_sync: impl FnOnce(&Leader) -> usize) {
         let raised = {
             let mut leader = self.lock();
             let Some(leader) = &mut *leader else { return };
             // The end is loaded under the lock, because a later leader may remove the end of this log.
-            let next = leader.high_watermark(own_end(), min_in_sync);
+            let next = leader.high_watermark(own_end(), min_in_sync(leader));
             let is_higher = next.offset > self.high_watermark().offset;
             if is_higher {
                 self.high_watermark.store(next);

@@ -43,6 +43,9 @@ pub struct NodeStatus {
     pub offline_replicas: usize,
     /// The settings of the node's start that are not in force; empty if the client may not describe configs.
     pub overridden: Vec<OverriddenSetting>,
+    /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`, so that partitions take
+    /// records meanwhile. They do count in a cluster with nodes of Apache Kafka or of earlier releases.
+    pub exempts_adding_replicas: bool,
 }
 
 /// A setting of a node's start for which the cluster has stored another value.
@@ -113,6 +116,7 @@ impl NodeStatus {
             cordoned: status.cordoned_brokers.iter().map(BrokerId).collect(),
             offline_replicas: usize::try_from(status.offline_replicas).unwrap_or(0),
             overridden: status.overridden_settings.iter().map(setting).collect(),
+            exempts_adding_replicas: status.exempts_adding_replicas,
         }
     }
 }

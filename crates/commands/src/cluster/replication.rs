@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{Admin, BrokerId, Partition, Topic};
+use client::{Admin, BrokerId, Partition, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::behind::Behind;
 use crate::failure::Failure;
-use crate::moves::Moves;
+use crate::moves::{Moves, min_in_sync};
 use crate::text::plural;
 
 /// The time for which the command waits for the leaders' reports. A frozen node must not hide the rest of the overview.
@@ -89,14 +89,16 @@ async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, Failu
         return Ok(0);
     }
     let names: Vec<&str> = incomplete.iter().map(|topic| topic.name.as_str()).collect();
-    let configs: HashMap<String, _> = admin.describe_topic_configs(&names).await?.into_iter().collect();
-    let min_in_sync = |topic: &Topic| {
-        let configs = configs.get(&topic.name)?.as_ref().ok()?;
-        configs.iter().find(|config| config.key == "min.insync.replicas")?.value.as_deref()?.parse::<usize>().ok()
-    };
+    let configured = min_in_sync::configured(&names, admin).await?;
+    let exempt = min_in_sync::exempt_replicas(admin).await;
     let count = |topic: &&Topic| {
-        let min = min_in_sync(topic).unwrap_or(1);
-        topic.partitions.iter().filter(|partition| partition.isr.len() < partition.replicas.len().min(min)).count()
+        let min = configured.get(&topic.name).copied().unwrap_or(1);
+        let has_too_few = |partition: &&Partition| {
+            let exempt = exempt.get(&TopicPartition { topic: topic.name.clone(), partition: partition.index });
+            partition.isr.len()
+                < partition.replicas.len().saturating_sub(exempt.copied().unwrap_or(0)).clamp(1, min.max(1))
+        };
+        topic.partitions.iter().filter(has_too_few).count()
     };
     Ok(incomplete.iter().map(count).sum())
 }

@@ -49,6 +49,8 @@ struct Partitions {
     leaders: HashMap<TopicPartition, Replica>,
     /// The partitions whose replicas are moving.
     moving: HashMap<TopicPartition, Reassignment>,
+    /// `true` if the replicas that a move adds don't count for `min.insync.replicas`.
+    exempts_adding: bool,
 }
 
 /// Shows the topics that the user has named, or all.
@@ -153,7 +155,8 @@ impl Partitions {
         let offsets = offsets(led.iter().map(|(topic, partition)| named(topic, partition)).collect(), admin).await?;
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
         let told: Vec<_> = led.iter().filter(|(topic, one)| is_copied(one) || is_compacted(topic)).collect();
-        let mut partitions = Partitions { offsets, leaders: HashMap::new(), moving: HashMap::new() };
+        let mut partitions =
+            Partitions { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
         if told.is_empty() {
             return Ok(partitions);
         }
@@ -172,6 +175,7 @@ impl Partitions {
         }
         // Brokers of other kinds may lack this request.
         let moving = admin.list_reassignments().await.unwrap_or_default();
+        partitions.exempts_adding = !moving.is_empty() && crate::moves::min_in_sync::exempts_adding(admin).await;
         partitions.moving = moving.into_iter().map(|found| (found.partition.clone(), found)).collect();
         Ok(partitions)
     }
@@ -281,7 +285,9 @@ impl Described<'_> {
     /// Returns the number of replicas that must be in sync for a record with `acks=all`: `min.insync.replicas`, but at most all.
     fn min_in_sync(&self, partition: &Partition) -> usize {
         let set = self.configs.value("min.insync.replicas").parse().unwrap_or(1);
-        partition.replicas.len().min(set)
+        let exempt =
+            self.moving(partition).filter(|_| self.partitions.exempts_adding).map_or(0, |one| one.adding.len());
+        partition.replicas.len().saturating_sub(exempt).max(1).min(set)
     }
 
     fn has_too_few_in_sync(&self, partition: &Partition) -> bool {

@@ -1,5 +1,7 @@
 //! `ottla topic replicas`: changes the number of replicas of topics.
 
+use std::io::{self, Write as _};
+
 use client::{Admin, BrokerId, Topic, TopicPartition};
 use serde_json::json;
 
@@ -50,6 +52,9 @@ pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), F
             };
             targets.push((TopicPartition { topic: topic.name.clone(), partition: partition.index }, replicas));
         }
+    }
+    if let Some(warning) = moves::min_in_sync::warning(&topics, &targets, admin).await {
+        let _ = writeln!(io::stderr(), "warning: {warning}");
     }
     moves::begin(admin, &targets).await?;
     let partitions: Vec<TopicPartition> = targets.into_iter().map(|(partition, _)| partition).collect();

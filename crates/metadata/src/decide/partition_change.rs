@@ -304,7 +304,9 @@ impl<'a> Rules<'a> {
 
     /// Returns whether enough replicas are in sync in the wanted state for the leader to commit records.
     fn can_commit(&self, known: KnownPartition<'_>, wanted: &Wanted) -> bool {
-        wanted.isr.len() >= wanted.replicas.len().min(self.min_in_sync(known.topic))
+        // The leader may not count the replicas that are still being added: see `Image::exempts_adding_replicas`.
+        let established = wanted.replicas.len().saturating_sub(wanted.adding.len()).max(1);
+        wanted.isr.len() >= established.min(self.min_in_sync(known.topic))
     }
 
     /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With `leader` the list
@@ -340,6 +342,19 @@ impl<'a> Rules<'a> {
         };
         let may_change = wanted.directory.is_some() || *wanted.replicas != *partition.replicas;
         may_change.then(|| wanted.replicas.iter().map(directory).collect())
+    }
+}
+
+impl Image {
+    /// Returns whether leaders may leave the replicas that a reassignment adds out of the number that caps
+    /// `min.insync.replicas`, so that a partition takes records while it gets more replicas.
+    ///
+    /// Every controller must count so. One of Apache Kafka, or of an earlier release, would take replicas for eligible
+    /// leaders that lack the records committed meanwhile. The other way round is safe: for a leader that demands more
+    /// replicas than the controller expects, the controller only knows fewer eligible leaders.
+    pub fn exempts_adding_replicas(&self) -> bool {
+        let mut controllers = self.controllers().peekable();
+        controllers.peek().is_some() && controllers.all(|known| self.has_self_healing_controller(known.controller_id))
     }
 }
 

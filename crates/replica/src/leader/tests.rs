@@ -18,7 +18,7 @@ fn ids(ids: &[i32]) -> Vec<BrokerId> {
 }
 
 fn term(partition_epoch: i32, isr: &[i32]) -> Term {
-    Term { leader_epoch: LeaderEpoch(5), partition_epoch, replicas: ids(&[1, 2, 3]), isr: ids(isr) }
+    Term { leader_epoch: LeaderEpoch(5), partition_epoch, replicas: ids(&[1, 2, 3]), adding: Vec::new(), isr: ids(isr) }
 }
 
 /// Returns the leader on broker 1, with followers on the brokers 2 and 3. It is elected at 0 s, in partition epoch 7.
@@ -416,4 +416,16 @@ fn tombstones_wait_for_a_follower_only_while_it_copies_the_log() {
     assert!(holds_at(&mut leader, 1_200));
     leader.update(term(8, &[1, 2, 3]), at(1_201));
     assert!(!leader.has_copying_follower());
+}
+
+#[test]
+fn added_replicas_count_as_soon_as_the_controller_may_have_ended_the_reassignment() {
+    let mut leader = leader(&[1]);
+    leader.update(Term { adding: ids(&[2, 3]), ..term(8, &[1]) }, at(1));
+    for (follower, isr, partition_epoch, established) in [(2, &[1, 2][..], 9, 1), (3, &[1, 2, 3], 10, 3)] {
+        leader.fetched(&fetch(follower, 20, 20), at(1)).unwrap();
+        let joining = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();
+        leader.altered(&joining, Accepted { isr: ids(isr), partition_epoch });
+        assert_eq!(leader.established_replicas(), established);
+    }
 }

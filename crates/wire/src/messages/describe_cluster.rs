@@ -88,6 +88,8 @@ pub struct NodeStatus<'a> {
     pub offline_replicas: i32,
     /// The settings of the node's start that are not in force; empty if the client may not describe configs.
     pub overridden_settings: Array<'a, OverriddenSetting<'a>>,
+    /// `true` if no leader counts the replicas that a reassignment adds for `min.insync.replicas`.
+    pub exempts_adding_replicas: bool,
 }
 
 /// A voter of the metadata quorum.

@@ -246,6 +246,40 @@ fn records_are_deleted_when_all_living_followers_have_deleted_them() {
 }
 
 #[test]
+fn replicas_that_are_being_added_count_unless_all_controllers_leave_them_out() {
+    use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
+    use metadata::records::{FeatureRange, PartitionRecord, RegisterControllerRecord, TopicRecord};
+    // The highest level of each controller; those of Apache Kafka and of earlier releases have 0.
+    for (levels, takes_records) in [(&[SELF_HEALING; 2][..], true), (&[SELF_HEALING, 0], false), (&[], false)] {
+        let partition = alone(TopicConfig { min_insync_replicas: 2, ..TopicConfig::default() });
+        let (topic_id, ids) = (partition.topic_id(), |ids: &[i32]| ids.iter().copied().map(BrokerId).collect());
+        let raised = PartitionRecord {
+            topic_id,
+            replicas: ids(&[THIS, 2, 3]),
+            adding_replicas: ids(&[2, 3]),
+            isr: ids(&[THIS]),
+            leader: BrokerId(THIS),
+            leader_epoch: partition.leader_epoch(),
+            ..Default::default()
+        };
+        let mut image = Image::default();
+        image.apply(&TopicRecord { name: "t".into(), topic_id }.into()).unwrap();
+        image.apply(&raised.into()).unwrap();
+        for (id, level) in (0..).zip(levels) {
+            let range =
+                FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: *level };
+            let controller =
+                RegisterControllerRecord { controller_id: BrokerId(id), features: vec![range], ..Default::default() };
+            image.apply(&controller.into()).unwrap();
+        }
+        let assignment = &image.topic("t").unwrap().partitions[0];
+        partition.count_like_controllers(assignment, &image);
+        follow(&partition, assignment);
+        assert_eq!(partition.check_in_sync().is_ok(), takes_records, "{levels:?}");
+    }
+}
+
+#[test]
 fn min_insync_replicas_never_demands_more_replicas_than_the_partition_has() {
     for (min_insync_replicas, replicas, needed) in [(1, 1, 1), (2, 1, 1), (2, 3, 2), (5, 3, 3), (u32::MAX, 1, 1)] {
         let partition = alone(TopicConfig { min_insync_replicas, ..TopicConfig::default() });

@@ -36,6 +36,17 @@ fn replicas_that_leave_too_few_behind_stay_eligible_leaders() {
     }
 }
 
+/// The leader commits records alone then, which the replica that leaves doesn't get.
+#[test]
+fn replicas_that_are_being_added_do_not_raise_the_number_that_must_be_in_sync() {
+    let two = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+    for (adding, is_eligible) in [(&[1, 2][..], false), (&[2], true)] {
+        let change = |wanted: &mut Wanted| (wanted.isr, wanted.adding) = (ids(&[0]), ids(adding));
+        let after = changed("on 0,1,2 isr 0,1 leader 0", &[], &two, change);
+        assert_eq!(after.contains("elr 1"), is_eligible, "{after}");
+    }
+}
+
 #[test]
 fn any_replica_leads_only_where_loss_is_accepted() {
     let accepting = ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS };

@@ -45,6 +45,7 @@ impl Controller {
     pub(super) fn new(brokers: usize, min_in_sync: usize, broken: Option<Rule>) -> Controller {
         let replicas: Vec<BrokerId> = (0..brokers as i32).map(BrokerId).collect();
         let term = Term {
+            adding: Vec::new(),
             leader_epoch: LeaderEpoch(0),
             partition_epoch: 0,
             isr: replicas.clone(),
