@@ -61,9 +61,9 @@ impl Newcomers {
     }
 }
 
-/// Returns whether `registration` would take the place of a process that is in service at other addresses, and is the node's member of
-/// the quorum. The process that a copy of its directory has displaced has the same directory ids, so those prove nothing. A node that
-/// moves registers its controller, and is taken after that.
+/// Returns whether `registration` would take the place of a process that is in service at other addresses, and is the
+/// node's member of the quorum. The process that a copy of its directory has displaced has the same directory ids, so
+/// those prove nothing. A node that moves registers its controller, and is taken after that.
 pub fn is_displaced(image: &Image, registration: &RegisterBroker) -> bool {
     let Some(known) = image.broker(registration.id).filter(|known| !known.fenced) else { return false };
     let is_shared = |own: &Endpoint| known.endpoints.iter().any(|its| its.port == own.port && its.host == own.host);
@@ -81,8 +81,8 @@ impl Newcomer {
     }
 }
 
-/// Returns a node that is only a controller. It sends no heartbeats, so it counts as alive while it answers in the `quorum`, unless the
-/// new node has its address: then it is the same one, which has lost its disk.
+/// Returns a node that is only a controller. It sends no heartbeats, so it counts as alive while it answers in the
+/// `quorum`, unless the new node has its address: then it is the same one, which has lost its disk.
 fn controller<'a>(member: &'a Voter, joining: &Joining<'_>, quorum: &Status) -> Member<'a> {
     let address = member.endpoints.first().map(|endpoint| Address { host: &endpoint.host, port: endpoint.port });
     let address = address.unwrap_or(Address { host: "", port: 0 });

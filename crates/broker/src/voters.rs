@@ -24,7 +24,8 @@ pub fn check_cluster(node: &Node, expected: Option<&str>) -> Result<(), Refused>
 
 /// The levels of `kraft.version` of a member that gets a vote by itself in a growing cluster.
 pub const MAY_VOTE: KRaftVersionRange = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };
-/// The levels of `kraft.version` of a member that got its vote because somebody asked for it. The cluster doesn't move that vote.
+/// The levels of `kraft.version` of a member that got its vote because somebody asked for it. The cluster doesn't move
+/// that vote.
 pub const CHOSEN: KRaftVersionRange = KRaftVersionRange { min_supported_version: 1, max_supported_version: 1 };
 /// The levels of `kraft.version` of a member that gets a vote only when somebody asks for it.
 pub const FOLLOWS: KRaftVersionRange = KRaftVersionRange { min_supported_version: 0, max_supported_version: 0 };

@@ -1,10 +1,11 @@
 //! Changes the members of the quorum: those that somebody asked for, and those that [`choice`] finds necessary.
 //!
-//! A node that joins the cluster first replicates the metadata log without a vote. Each change of the voters follows a roll call, so
-//! that it counts only on members that answer at that moment.
+//! A node that joins the cluster first replicates the metadata log without a vote. Each change of the voters follows a
+//! roll call, so that it counts only on members that answer at that moment.
 //!
-//! A member's range of `kraft.version` stores what the operator wants for it. With level 0 alone it gets no vote by itself: its node
-//! lacks the role of a controller, or somebody has taken the vote away. With level 1 alone somebody has given it the vote.
+//! A member's range of `kraft.version` stores what the operator wants for it. With level 0 alone it gets no vote by
+//! itself: its node lacks the role of a controller, or somebody has taken the vote away. With level 1 alone somebody
+//! has given it the vote.
 
 mod choice;
 
@@ -34,7 +35,8 @@ pub struct MemberChanges {
     in_progress: Option<(Ticket, Change)>,
     /// The change for which a roll call is under way.
     calling: Option<Step>,
-    /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the vote.
+    /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the
+    /// vote.
     heir: Option<(BrokerId, usize)>,
 }
 
@@ -53,8 +55,8 @@ impl MemberChanges {
         self.waiting.push_back((ticket, change));
     }
 
-    /// Answers the change that is committed, and proposes the next one. Returns `true` if the quorum must make a turn. Only the
-    /// leader may call this.
+    /// Answers the change that is committed, and proposes the next one. Returns `true` if the quorum must make a turn.
+    /// Only the leader may call this.
     pub fn advance(&mut self, quorum: &mut Quorum, answers: &mut Answers) -> bool {
         if quorum.is_changing_members() {
             return false;
@@ -80,8 +82,8 @@ impl MemberChanges {
         self.begin_chosen(quorum, &status)
     }
 
-    /// Proposes a change that somebody asked for, or what must precede it. Returns whether the quorum must make a turn, or the reason
-    /// why the change is refused.
+    /// Proposes a change that somebody asked for, or what must precede it. Returns whether the quorum must make a turn,
+    /// or the reason why the change is refused.
     fn begin_asked(&mut self, quorum: &mut Quorum, status: &Status, asked: (Ticket, Change)) -> Result<bool, String> {
         if let Some(old) = replaced(&asked.1, status) {
             self.waiting.push_front(asked);
@@ -104,7 +106,8 @@ impl MemberChanges {
         Ok(true)
     }
 
-    /// Proposes the change that the voters need although nobody asked for it. Returns whether the quorum must make a turn.
+    /// Proposes the change that the voters need although nobody asked for it. Returns whether the quorum must make a
+    /// turn.
     fn begin_chosen(&mut self, quorum: &mut Quorum, status: &Status) -> bool {
         self.heir.take_if(|(node, _)| status.learners.iter().all(|learner| learner.member.node != *node));
         let Some(step) = self.choose(quorum, status, |id| !status.standing.silent.contains(&id)) else {
@@ -131,7 +134,8 @@ impl MemberChanges {
         choice::next(&voters, &learners, named)
     }
 
-    /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the latest one.
+    /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
+    /// latest one.
     fn call_roll(&mut self, quorum: &mut Quorum, step: &Step, is_confirmed: bool) -> RollCall {
         if self.calling.as_ref() != Some(step) {
             self.calling = Some(step.clone());
@@ -189,7 +193,11 @@ fn propose(quorum: &mut Quorum, step: &Step) -> Result<(), ChangeError> {
         Step::Exchange { promoted, demoted } => {
             quorum.exchange(promoted, demoted)?;
             let nodes = |members: &[MemberId]| members.iter().map(|member| member.node.0).collect::<Vec<_>>();
-            tracing::info!(promoted = ?nodes(promoted), demoted = ?nodes(demoted), "changes the voters of the metadata quorum");
+            tracing::info!(
+                promoted = ?nodes(promoted),
+                demoted = ?nodes(demoted),
+                "changes the voters of the metadata quorum"
+            );
         }
     }
     Ok(())
@@ -243,8 +251,8 @@ fn objection(change: &Change, (voters, learners): &(Vec<Candidate>, Vec<Candidat
     })
 }
 
-/// Returns the change that stores the new addresses of the leader, or of a member that has answered from them; `None` if the quorum
-/// has all addresses.
+/// Returns the change that stores the new addresses of the leader, or of a member that has answered from them; `None`
+/// if the quorum has all addresses.
 fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
     let own = quorum.member();
     let mut members = std::iter::once(&own).chain(&status.standing.moved);

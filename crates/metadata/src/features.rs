@@ -16,7 +16,8 @@ pub const OTTLA_FEATURE: &str = "ottla.version";
 /// The level of [`OTTLA_FEATURE`] from which a broker takes part in quick failover and in the recovery of partitions.
 pub const SELF_HEALING: i16 = 1;
 
-/// The feature in the registration of a controller whose node has no broker (`process.roles=controller`). It is never finalized.
+/// The feature in the registration of a controller whose node has no broker (`process.roles=controller`). It is never
+/// finalized.
 pub const ONLY_CONTROLLER: &str = "ottla.only.controller";
 
 /// Returns the records that set the levels of `features`. A new cluster begins its metadata log with those of

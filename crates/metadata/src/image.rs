@@ -135,8 +135,8 @@ impl Image {
         features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING))
     }
 
-    /// Returns whether the latest process of `node` is only a controller. The node may still be registered as a fenced broker, with
-    /// partitions from the time when it had that role.
+    /// Returns whether the latest process of `node` is only a controller. The node may still be registered as a fenced
+    /// broker, with partitions from the time when it had that role.
     pub fn is_only_controller(&self, node: BrokerId) -> bool {
         self.controllers.get(&node).is_some_and(|controller| controller.has_no_broker())
             && self.broker(node).is_none_or(|broker| broker.fenced)

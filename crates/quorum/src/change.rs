@@ -14,7 +14,8 @@ pub enum Change {
     AddLearner(Voter),
     /// Adds a member that votes, or lets a learner vote.
     AddVoter(Voter),
-    /// Takes the vote of a member, which goes on replicating the metadata log. The leader must first transfer its leadership.
+    /// Takes the vote of a member, which goes on replicating the metadata log. The leader must first transfer its
+    /// leadership.
     Demote(Voter),
     /// Removes a member. The leader cannot be removed; it must first transfer its leadership.
     Remove(MemberId),

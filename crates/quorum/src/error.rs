@@ -190,7 +190,8 @@ pub enum StepError {
     /// all messages to the member that it was before.
     #[error("the message is for node {0}")]
     NotForMe(MemberId),
-    /// The sender, whose identity is in the field, is known at another address. It may run on a copy of the member's directory.
+    /// The sender, whose identity is in the field, is known at another address. It may run on a copy of the member's
+    /// directory.
     #[error("node {0} has another address")]
     OtherAddress(MemberId),
     /// The sender, whose identity is in the field, leads or asks for votes by a list of voters that doesn't count here.

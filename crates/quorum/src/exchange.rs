@@ -1,8 +1,8 @@
 //! Changes several voters in one step, by Raft's joint consensus.
 //!
-//! One voter becomes three without being two in between, when the failure of either would stop the quorum. One voter takes the place
-//! of another without changing their number. Between the two entries of such a change, a decision needs a majority of the old voters
-//! and one of the new voters.
+//! One voter becomes three without being two in between, when the failure of either would stop the quorum. One voter
+//! takes the place of another without changing their number. Between the two entries of such a change, a decision needs
+//! a majority of the old voters and one of the new voters.
 
 use crate::change;
 use crate::error::ChangeError;
@@ -10,8 +10,8 @@ use crate::member::MemberId;
 use crate::node::Quorum;
 
 impl Quorum {
-    /// Proposes to give votes to the learners in `promoted`, and to make learners of the voters in `demoted`. Only the leader can do
-    /// this, and it can't demote itself.
+    /// Proposes to give votes to the learners in `promoted`, and to make learners of the voters in `demoted`. Only the
+    /// leader can do this, and it can't demote itself.
     pub fn exchange(&mut self, promoted: &[MemberId], demoted: &[MemberId]) -> Result<(), ChangeError> {
         self.check_ready_for_change()?;
         let applied = self.applied();
@@ -41,7 +41,8 @@ impl Quorum {
         }
     }
 
-    /// Proposes the second entry of an exchange if it is due, also of one that an earlier leader has begun. Returns whether it did.
+    /// Proposes the second entry of an exchange if it is due, also of one that an earlier leader has begun. Returns
+    /// whether it did.
     pub(crate) fn finish_exchange(&mut self) -> bool {
         let is_due = self.is_joint() && self.is_leader() && !self.engine.raft.has_pending_conf();
         is_due && self.engine.propose_conf_change(Vec::new(), change::leave_joint()).is_ok()

@@ -1,7 +1,7 @@
 //! Decides whose messages a member takes, and at which addresses it reaches the others.
 //!
-//! A directory can be copied, so two processes can claim to be one member. The address tells them apart: a member takes messages
-//! only from the address at which it knows the sender. It accepts another address
+//! A directory can be copied, so two processes can claim to be one member. The address tells them apart: a member takes
+//! messages only from the address at which it knows the sender. It accepts another address
 //!
 //! - from a leader, whom a majority has accepted there;
 //! - from a committed list of members that is newer than its own;
@@ -22,8 +22,8 @@ use crate::node::Quorum;
 use crate::roster::Roster;
 
 impl Quorum {
-    /// Learns from the roster of another node: new addresses of members, and that the own list of voters is outdated. The caller has
-    /// checked the roster with [`Roster::judge`]. [`Quorum::ready`] must follow.
+    /// Learns from the roster of another node: new addresses of members, and that the own list of voters is outdated.
+    /// The caller has checked the roster with [`Roster::judge`]. [`Quorum::ready`] must follow.
     pub fn meet(&mut self, theirs: &Roster) {
         let own: Vec<MemberId> = self.applied().voters().map(|voter| MemberId::from(&**voter)).collect();
         let has_other_voters = !theirs.has_voters(&own);
@@ -129,8 +129,8 @@ impl Quorum {
         self.applied().members.find(member)
     }
 
-    /// Keeps this member from leading until its log has the entry at `index`. Members that were restored from backups could
-    /// otherwise elect each other by a list of voters that no longer counts.
+    /// Keeps this member from leading until its log has the entry at `index`. Members that were restored from backups
+    /// could otherwise elect each other by a list of voters that no longer counts.
     fn hold_back(&mut self, index: u64) {
         self.committed_elsewhere = self.committed_elsewhere.max(index);
         if self.is_held_back() {
@@ -147,8 +147,8 @@ impl Quorum {
         }
     }
 
-    /// Takes the new address of a starting member, unless another process may act as that member. `has_vacated` says that no such
-    /// process listens at the old address.
+    /// Takes the new address of a starting member, unless another process may act as that member. `has_vacated` says
+    /// that no such process listens at the old address.
     fn consider(&mut self, member: &Voter, has_vacated: bool) {
         let id = MemberId::from(member);
         if id == MemberId::from(&*self.member) || self.address_of(id).is_none_or(|known| is_same_place(known, member)) {
@@ -156,7 +156,8 @@ impl Quorum {
         }
         self.presence.note_claim(id);
         let voters = || self.applied().voters().map(|voter| MemberId::from(&**voter));
-        // Silence alone proves nothing to a node without a leader: the original may be in a majority beyond a cut of the network.
+        // Silence alone proves nothing to a node without a leader: the original may be in a majority beyond a cut of
+        // the network.
         let are_all_here = voters().all(|voter| voter.node == self.member.node || self.presence.has_shown_up(voter));
         let may_decide = match self.engine.raft.state {
             StateRole::Leader => true,

@@ -53,8 +53,8 @@ impl fmt::Display for MemberId {
     }
 }
 
-/// Returns whether two processes have an address in common, so that they can't both run. A member keeps its place when it gains or
-/// loses a listener. One without endpoints is at every place.
+/// Returns whether two processes have an address in common, so that they can't both run. A member keeps its place when
+/// it gains or loses a listener. One without endpoints is at every place.
 pub fn is_same_place(one: &Voter, other: &Voter) -> bool {
     let is_shared =
         |own: &VoterEndpoint| other.endpoints.iter().any(|its| its.port == own.port && its.host == own.host);

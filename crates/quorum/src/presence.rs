@@ -1,7 +1,7 @@
 //! Records which members a node hears, and at which addresses.
 //!
-//! All of it is soft state. The committed list of members has the addresses that count; an address in here bridges the time
-//! until the list has it, because a member that nobody reaches can't help to commit its own move.
+//! All of it is soft state. The committed list of members has the addresses that count; an address in here bridges the
+//! time until the list has it, because a member that nobody reaches can't help to commit its own move.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use metadata::Voter;
 
 use crate::member::MemberId;
 
-/// The number of ticks without a message after which a member counts as silent. A running member sends one in every election
-/// timeout.
+/// The number of ticks without a message after which a member counts as silent. A running member sends one in every
+/// election timeout.
 pub(crate) const SILENCE_TICKS: u64 = 20;
 
 /// The signs of life of the other members.

@@ -1,8 +1,8 @@
 //! What a node knows of the members of its quorum, and what it must conclude from the knowledge of another node.
 //!
-//! Raft trusts each member's own list of voters. That fails when a directory goes back in time or exists twice: a backup from the
-//! time of a single node elects itself, and its terms say nothing about who is right. So nodes exchange their rosters before they
-//! act, and compare the log indexes since which their lists of voters have been in force.
+//! Raft trusts each member's own list of voters. That fails when a directory goes back in time or exists twice: a
+//! backup from the time of a single node elects itself, and its terms say nothing about who is right. So nodes exchange
+//! their rosters before they act, and compare the log indexes since which their lists of voters have been in force.
 
 #[cfg(test)]
 mod tests;
@@ -36,7 +36,8 @@ pub struct Roster {
 pub enum Verdict {
     /// Nothing keeps the node from going on. If it is behind, Raft brings it up to date.
     Current,
-    /// The node could decide by a list of voters or a log that the cluster has left behind. It must join as a new member.
+    /// The node could decide by a list of voters or a log that the cluster has left behind. It must join as a new
+    /// member.
     Outdated,
     /// The quorum no longer has the node. It must join as a new member.
     Forgotten,
@@ -123,7 +124,8 @@ impl Roster {
         !is_same_place(&self.own, &twin.own) && !self.standing.is_settled && has_better_right
     }
 
-    /// Returns whether this node could decide although `theirs`, which has the node as a member, shows that it must not.
+    /// Returns whether this node could decide although `theirs`, which has the node as a member, shows that it must
+    /// not.
     fn is_outdated_by(&self, theirs: &Roster) -> bool {
         let (own, other) = (&self.standing, &theirs.standing);
         match (self.votes_alone(), self.has_voters_of(theirs)) {
@@ -146,8 +148,8 @@ impl Roster {
         self.is_renewed() && theirs.members().any(was_self)
     }
 
-    /// Returns whether the leader with the roster `theirs`, which lacks this node, is the later one. An old backup that has elected
-    /// itself lacks this node, too.
+    /// Returns whether the leader with the roster `theirs`, which lacks this node, is the later one. An old backup that
+    /// has elected itself lacks this node, too.
     fn is_left_behind(&self, theirs: &Roster) -> bool {
         let has_older_voters = self.has_older_voters_than(theirs);
         if self.standing.has_leader && !self.votes_alone() {

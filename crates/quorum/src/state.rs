@@ -44,7 +44,8 @@ pub(crate) struct Applied {
     /// The numbers of the voters and learners in the Raft engine.
     pub(crate) conf_state: ConfState,
     pub(crate) members: Members,
-    /// An index since which the voters have not changed. Files and snapshots don't store it, so it begins at their position.
+    /// An index since which the voters have not changed. Files and snapshots don't store it, so it begins at their
+    /// position.
     pub(crate) voters_since: u64,
     pub(crate) image: Arc<Image>,
     pub(crate) removed: Removed,
@@ -74,7 +75,8 @@ impl Applied {
         self.members.among(learners).chain(self.members.among(learners_next))
     }
 
-    /// Applies the change of the members in the entry at `index`. It results in `conf_state`, and adds or updates `member`.
+    /// Applies the change of the members in the entry at `index`. It results in `conf_state`, and adds or updates
+    /// `member`.
     pub(crate) fn change_members(&mut self, index: u64, conf_state: ConfState, member: Option<Voter>) {
         let (old, new) = (&self.conf_state.voters, &conf_state.voters);
         if old.len() != new.len() || old.iter().any(|voter| !new.contains(voter)) {

@@ -1,4 +1,5 @@
-//! Reads the roster of a stopped node from its files, so that it can ask other nodes before it takes part in the quorum.
+//! Reads the roster of a stopped node from its files, so that it can ask other nodes before it takes part in the
+//! quorum.
 
 use std::path::Path;
 
@@ -14,10 +15,11 @@ use crate::state;
 use crate::status::Standing;
 
 impl Roster {
-    /// Returns the roster in the directory of cluster metadata `dir`, for a node that has `endpoints` now. Changes no file.
+    /// Returns the roster in the directory of cluster metadata `dir`, for a node that has `endpoints` now. Changes no
+    /// file.
     ///
-    /// Returns `None` if the directory has no readable state in the present format. Opening the quorum creates or converts the
-    /// files then, or reports their damage.
+    /// Returns `None` if the directory has no readable state in the present format. Opening the quorum creates or
+    /// converts the files then, or reports their damage.
     pub fn stored(disk: &Disk, dir: &Path, endpoints: Vec<VoterEndpoint>, first_directory: Uuid) -> Option<Roster> {
         let files = Files::new(disk, dir);
         let (identity, mut applied) = state::read_members(disk, &files.state).ok()?;

@@ -44,6 +44,7 @@ fn new_voter(status: &Status, image: &Image, request: &AddRaftVoterRequest<'_>) 
         );
         return Err((ErrorCode::VOTER_NOT_FOUND, text));
     };
-    // The member itself tells its addresses. The quorum would take it for a copy at those of the request, if they differ.
+    // The member itself tells its addresses. The quorum would take it for a copy at those of the request, if they
+    // differ.
     Ok(Voter { kraft_versions: voters::CHOSEN, ..learner.member.clone() })
 }

@@ -1,6 +1,6 @@
 //! JoinCluster (key 20004), version 0: takes a new node into the cluster, and gives it an id. Only Ottla has this API.
 
-use std::net::ToSocketAddrs;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use wire::{Array, ErrorCode};
 use crate::call::{Call, Handled};
 use crate::control::QuorumState;
 use crate::node::Node;
-use crate::start::joining::{Address, Joining};
+use crate::start::joining::{Address, JoinError, Joining};
 use crate::voters;
 
 /// The bit in the roles of a node that says that the node may become a controller.
@@ -70,10 +70,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
     let id = match node.newcomers.admit(&joining, call.view.image(), &quorum.status, node.clock.monotonic()) {
         Ok(id) => id,
         Err(error) => {
-            match error.is_retriable() {
-                true => tracing::info!(%error, peer = %call.connection.peer, "the cluster doesn't take a node yet"),
-                false => tracing::warn!(%error, peer = %call.connection.peer, "the cluster didn't take a node"),
-            }
+            log_refusal(&error, call.connection.peer);
             refuse(outbox, ErrorCode::INVALID_REGISTRATION, &error.to_string(), error.is_retriable());
             return Handled::Done;
         }
@@ -99,6 +96,14 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
             responder.respond(outbox, &response);
         }
     })
+}
+
+/// Logs why the node at `peer` wasn't taken. A node that replaces another one only has to wait, which is no warning.
+fn log_refusal(error: &JoinError, peer: SocketAddr) {
+    match error.is_retriable() {
+        true => tracing::info!(%error, %peer, "the cluster doesn't take a node yet"),
+        false => tracing::warn!(%error, %peer, "the cluster didn't take a node"),
+    }
 }
 
 /// Adds the new member to the quorum, if its name has an address: the controllers connect to it at once.

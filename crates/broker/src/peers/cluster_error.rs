@@ -30,14 +30,14 @@ pub enum ClusterError {
     MetadataLog(String),
     /// Another node, whose id is in the field, has shown that the cluster has gone on without this one.
     #[error(
-        "node {0} has shown that the cluster has gone on without this node, whose metadata are outdated: start this node again. It \
-         then joins the cluster as a new member, and keeps the logs of its partitions"
+        "node {0} has shown that the cluster has gone on without this node, whose metadata are outdated: start this \
+         node again. It then joins the cluster as a new member, and keeps the logs of its partitions"
     )]
     Outdated(BrokerId),
     /// Another process, whose address is in the field, runs on the same data and is the member of the cluster.
     #[error(
-        "this node runs at {0} already, and one of the two data directories is a copy of the other: to add a node, start it with an \
-         empty directory; to move the node here, stop it there first"
+        "this node runs at {0} already, and one of the two data directories is a copy of the other: to add a node, \
+         start it with an empty directory; to move the node here, stop it there first"
     )]
     Twin(String),
     /// The node can't follow the metadata log any longer.

@@ -1,7 +1,8 @@
 //! Exchanges rosters with other nodes while this one runs, and stops the node if one shows that it must not go on.
 //!
-//! Each connection to another member begins with the exchange, before any message of the quorum. A node without a leader also calls
-//! all nodes that it knows of, because it may have a new address, or its cluster may have gone on without it.
+//! Each connection to another member begins with the exchange, before any message of the quorum. A node without a
+//! leader also calls all nodes that it knows of, because it may have a new address, or its cluster may have gone on
+//! without it.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -86,7 +87,8 @@ impl Introducer {
         may_go_on
     }
 
-    /// Makes the first exchange on a connection to the node `expected`. Fails if another node responds, or if this one must stop.
+    /// Makes the first exchange on a connection to the node `expected`. Fails if another node responds, or if this one
+    /// must stop.
     pub(super) async fn greet(&self, connection: &Connection, expected: Option<i32>) -> Result<(), LinkFailure> {
         let roster = self.roster().encode();
         let request = rosters::request(self.cluster, &self.own, &roster);

@@ -23,8 +23,8 @@ impl Peers {
         }
     }
 
-    /// Repeats the registration of this node, which is only a controller, while `images` have a broker with its id. The active controller
-    /// removes that broker when it can. The thread `peers` must run.
+    /// Repeats the registration of this node, which is only a controller, while `images` have a broker with its id. The
+    /// active controller removes that broker when it can. The thread `peers` must run.
     pub fn retire_broker(&self, images: watch::Receiver<Arc<Image>>) {
         let (peers, Some(registration)) = (self.clone(), self.0.controller.get().cloned()) else { return };
         self.runtime().spawn(async move {

@@ -15,7 +15,8 @@ use crate::start::joining::PROTOCOL_VERSIONS;
 pub enum RosterAnswer {
     /// A node of the same cluster has sent its roster.
     Roster(Box<Roster>),
-    /// A node of the same cluster runs an older release, which tells only its voters. The roster is good for a verdict alone.
+    /// A node of the same cluster runs an older release, which tells only its voters. The roster is good for a verdict
+    /// alone.
     Sketch(Box<Roster>),
     /// A node of another cluster or of none has responded.
     Stranger,
@@ -68,16 +69,16 @@ pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStat
     }
 }
 
-/// Returns whether the node serves the elections among Apache Kafka's controllers. It would write an error with a stack trace to its log
-/// for each request that it doesn't know.
+/// Returns whether the node serves the elections among Apache Kafka's controllers. It would write an error with a stack
+/// trace to its log for each request that it doesn't know.
 pub fn is_kafkas_controller(connection: &Connection) -> bool {
     const VOTE: i16 = 52;
     connection.versions().iter().any(|api| api.api_key == VOTE)
 }
 
-/// Returns the addresses that the node with the roster `own` has to ask, by the roster `known`, which may be the same: those of the
-/// other voters, and any other one that is listed for the node itself. A sole voter asks its learners. `listener` is the name of the
-/// node's listener for nodes.
+/// Returns the addresses that the node with the roster `own` has to ask, by the roster `known`, which may be the same:
+/// those of the other voters, and any other one that is listed for the node itself. A sole voter asks its learners.
+/// `listener` is the name of the node's listener for nodes.
 pub fn worth_asking(own: &Roster, known: &Roster, listener: &str) -> Vec<Address> {
     let members = if own.votes_alone() { known.members().collect() } else { known.voters.iter().collect::<Vec<_>>() };
     let others = members.into_iter().filter(|member| member.node != own.own.node);

@@ -1,7 +1,7 @@
 //! Notices that this node has founded a cluster in the place of a member of another one.
 //!
-//! A first node that starts on an empty disk can't know that it had a cluster, unless its settings name other nodes. The nodes of
-//! that cluster keep calling its address.
+//! A first node that starts on an empty disk can't know that it had a cluster, unless its settings name other nodes.
+//! The nodes of that cluster keep calling its address.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -46,8 +46,8 @@ impl Strangers {
         let StrangeCall { cluster, address, node } = call;
         let id = node.map_or(String::new(), |node| format!(" --set node.id={node}"));
         let advice = format!(
-            "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster. If it has lost its \
-             disk, stop it, empty its data directory, and start it with --join {address}{id}"
+            "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster. If it \
+             has lost its disk, stop it, empty its data directory, and start it with --join {address}{id}"
         );
         match has_topics {
             true => tracing::warn!(%cluster, address, "a node of another cluster takes this node for one of its own"),
@@ -56,7 +56,8 @@ impl Strangers {
         *calls = Some(Calls { last: now, advice: (!has_topics).then_some(advice) });
     }
 
-    /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no other cluster claims it.
+    /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no other cluster claims
+    /// it.
     pub fn advice(&self, now: Duration) -> Option<String> {
         let calls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         calls.as_ref().filter(|calls| now < calls.last + MEMORY)?.advice.clone()

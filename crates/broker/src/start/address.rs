@@ -64,8 +64,8 @@ pub fn endpoints_for_nodes(config: &Config, addresses: &[SocketAddr]) -> Vec<End
     std::iter::once(first).chain(endpoints.into_iter().filter(serves_nodes)).collect()
 }
 
-/// Returns the address of this node in `controller.quorum.voters`. Apache Kafka connects to a voter there, whatever the voter
-/// advertises, so certificates have that name. The node's listener for nodes is bound to `bound`.
+/// Returns the address of this node in `controller.quorum.voters`. Apache Kafka connects to a voter there, whatever the
+/// voter advertises, so certificates have that name. The node's listener for nodes is bound to `bound`.
 fn name_among_voters(config: &Config, bound: SocketAddr) -> Option<&config::Endpoint> {
     let voters: Vec<&NamedNode> = config.cluster.named.iter().filter(|node| node.id.is_some()).collect();
     let is_own = |voter: &&&NamedNode| match config.cluster.node_id {
@@ -205,7 +205,8 @@ mod tests {
             ("1@one:9093,3@three:9093", "10.0.0.5", "10.0.0.5:9093"),
         ] {
             let text = format!(
-                "node.id=2\nlisteners=PLAINTEXT://{bound}:9092,CONTROLLER://{bound}:9093\ncontroller.listener.names=CONTROLLER\n\
+                "node.id=2\nlisteners=PLAINTEXT://{bound}:9092,CONTROLLER://{bound}:9093\n\
+                 controller.listener.names=CONTROLLER\n\
                  controller.quorum.voters={voters}\n"
             );
             let mut config =

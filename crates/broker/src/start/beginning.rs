@@ -1,5 +1,5 @@
-//! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory belongs to. If that
-//! cluster has gone on without the node, it joins again ([`rejoining`](super::rejoining)).
+//! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory
+//! belongs to. If that cluster has gone on without the node, it joins again ([`rejoining`](super::rejoining)).
 //!
 //! [`find`] repeats the decision of [`founding`](super::founding) until the node has a cluster. Meanwhile it answers other nodes
 //! ([`waiting`](super::waiting)). [`open_quorum`] then makes the result durable, before anything depends on it.
@@ -185,7 +185,8 @@ fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<Named> {
     config.cluster.named.iter().map(named).collect()
 }
 
-/// Returns the members of the quorum that the node has stored in its directory with the id `directory`; `None` if it has none.
+/// Returns the members of the quorum that the node has stored in its directory with the id `directory`; `None` if it
+/// has none.
 fn stored_roster(search: &Search<'_>, directory: Uuid) -> Option<Roster> {
     let endpoints = voter_endpoints(&endpoints_for_nodes(search.config, search.addresses));
     Roster::stored(search.disk, &search.config.metadata_dir.join(identity::METADATA), endpoints, directory)
@@ -197,8 +198,9 @@ fn knows_others(search: &Search<'_>, roster: &Roster) -> bool {
     roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&way_back).unwrap_or(true)
 }
 
-/// Checks whether the named nodes belong to the cluster of this one, and whether they and this one would decide apart. The node starts
-/// without those that don't answer. With `only_follows`, it leaves the decisions to them. `roster` has the members that it has stored.
+/// Checks whether the named nodes belong to the cluster of this one, and whether they and this one would decide apart.
+/// The node starts without those that don't answer. With `only_follows`, it leaves the decisions to them. `roster` has
+/// the members that it has stored.
 async fn check_member(
     asking: &Asking<'_>,
     mut starting: Starting,
@@ -227,8 +229,8 @@ async fn check_member(
     Ok(Beginning { names_others: member.names_others || is_new, ..member })
 }
 
-/// Treats named nodes of another cluster as absent if they have the address of a member in `roster`. Such a member has lost its disk
-/// and founded a cluster, which must not keep the others from starting.
+/// Treats named nodes of another cluster as absent if they have the address of a member in `roster`. Such a member has
+/// lost its disk and founded a cluster, which must not keep the others from starting.
 fn overlook_lost_members(starting: &mut Starting, roster: &Roster) {
     let endpoints = roster.members().flat_map(|member| &member.endpoints);
     let listed: Vec<String> = endpoints

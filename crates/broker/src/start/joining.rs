@@ -163,12 +163,13 @@ impl JoinError {
     }
 }
 
-/// Returns the text of a refusal for a node that has waited longer than a session in vain, so that it replaces no stopped node.
+/// Returns the text of a refusal for a node that has waited longer than a session in vain, so that it replaces no
+/// stopped node.
 pub fn with_last_advice(refusal: String) -> String {
     match refusal.strip_suffix(STILL_RUNS) {
         Some(conflict) => format!(
-            "{conflict}, and it keeps running. If this node replaces it, stop it first. Otherwise give this node a node.id and an \
-             advertised address of its own; without the key, the cluster chooses an id"
+            "{conflict}, and it keeps running. If this node replaces it, stop it first. Otherwise give this node a \
+             node.id and an advertised address of its own; without the key, the cluster chooses an id"
         ),
         None => refusal,
     }

@@ -42,7 +42,8 @@ pub struct Refusals {
 }
 
 impl Refusals {
-    /// Takes a refusal. Returns a sentence for the log if the node is to ask again, or the error with which it gives up.
+    /// Takes a refusal. Returns a sentence for the log if the node is to ask again, or the error with which it gives
+    /// up.
     pub fn endure(&mut self, config: &Config, reason: String, is_retriable: bool) -> Result<String, StartError> {
         // The session of a replaced node ends in time, also if a new active controller has begun it anew.
         let patience = 2 * config.cluster.times.session_timeout + PATIENCE;

@@ -1,8 +1,9 @@
-//! Asks other nodes before a starting node acts on its stored metadata, and brings it back into a cluster that has gone on without it.
+//! Asks other nodes before a starting node acts on its stored metadata, and brings it back into a cluster that has gone
+//! on without it.
 //!
-//! That happens when the node's directory is an old backup, when the node was removed, or after `ottla cluster recover` on another
-//! node. The metadata of such a node may contradict those of the cluster, so they are set aside and copied anew. The logs of the
-//! partitions stay.
+//! That happens when the node's directory is an old backup, when the node was removed, or after `ottla cluster recover`
+//! on another node. The metadata of such a node may contradict those of the cluster, so they are set aside and copied
+//! anew. The logs of the partitions stay.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,8 @@ use crate::peers::{ClusterError, way_back};
 
 /// The longest time that a node waits for each answer, if it needs other nodes to decide anything.
 pub const PATIENCE_OF_MEMBER: Duration = Duration::from_millis(300);
-/// The longest time that a sole voter waits for the nodes that it is told of. Once it runs, nothing keeps it from deciding.
+/// The longest time that a sole voter waits for the nodes that it is told of. Once it runs, nothing keeps it from
+/// deciding.
 const PATIENCE_OF_SOLE_VOTER: Duration = Duration::from_secs(5);
 /// The pause before the cluster is asked again.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -54,8 +56,8 @@ struct Answers {
 }
 
 impl Returning<'_> {
-    /// Returns when the node may open its quorum: `true` as a new member with the directory id in `starting`, `false` as the member that
-    /// it was.
+    /// Returns when the node may open its quorum: `true` as a new member with the directory id in `starting`, `false`
+    /// as the member that it was.
     pub async fn find_place(&self, starting: &Starting) -> Result<bool, StartError> {
         let (dir, member) = (&self.asking.config.metadata_dir, self.own.own.directory);
         let in_dir = |error| StartError::in_dir(dir, error);
@@ -97,7 +99,8 @@ impl Returning<'_> {
         }
     }
 
-    /// Asks the nodes in the settings, in the stored roster and in `remembered`, and then those that their answers name.
+    /// Asks the nodes in the settings, in the stored roster and in `remembered`, and then those that their answers
+    /// name.
     async fn ask(&self, remembered: &[Address]) -> Answers {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
         let named = self.asking.config.cluster.named.iter().map(|node| address(&node.address));
@@ -148,8 +151,8 @@ impl Returning<'_> {
         }
     }
 
-    /// Returns whether the node looks like a backup from the time when it was alone, and nobody has told otherwise: the settings name
-    /// nodes, and the metadata know none.
+    /// Returns whether the node looks like a backup from the time when it was alone, and nobody has told otherwise: the
+    /// settings name nodes, and the metadata know none.
     fn may_be_backup(&self, answers: &Answers) -> bool {
         let is_alone = self.own.votes_alone() && self.own.learners.is_empty() && !self.own.is_renewed();
         is_alone && answers.rosters.is_empty() && !answers.missing.is_empty()
@@ -160,24 +163,27 @@ impl Returning<'_> {
         let running: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
         match running.is_empty() {
             true => format!(
-                "the metadata of this node are outdated, so it waits for its cluster at {}. If all other nodes are lost for good, \
-                 remove {} and start this node again",
+                "the metadata of this node are outdated, so it waits for its cluster at {}. If all other nodes are \
+                 lost for good, remove {} and start this node again",
                 list(&answers.missing),
                 file.display()
             ),
             false => format!(
-                "the metadata of this node are older than those at {}, so it waits for an active controller there: start the other \
-                 controllers, or if none is left, run `ottla cluster recover` on one of these nodes",
+                "the metadata of this node are older than those at {}, so it waits for an active controller there: \
+                 start the other controllers, or if none is left, run `ottla cluster recover` on one of these nodes",
                 list(&running)
             ),
         }
     }
 
-    /// Sets the metadata of this node aside, after the cluster has taken it as a new member. After a crash before that, the next start
-    /// joins again.
+    /// Sets the metadata of this node aside, after the cluster has taken it as a new member. After a crash before that,
+    /// the next start joins again.
     fn begin_anew(&self, starting: &Starting) -> Result<(), StartError> {
         let Membership { cluster, node } = self.membership;
-        tracing::warn!(%cluster, "the cluster has gone on without this node: it joins again, and keeps the logs of its partitions");
+        tracing::warn!(
+            %cluster,
+            "the cluster has gone on without this node: it joins again, and keeps the logs of its partitions"
+        );
         let dir = &self.asking.config.metadata_dir;
         let in_dir = |error| StartError::in_dir(dir, error);
         MetadataLog::set_aside(self.disk, dir).map_err(in_dir)?;

@@ -1,5 +1,6 @@
-//! Decides whether a starting node with metadata of its own may act on them. The decision needs no I/O: the caller collects the
-//! rosters of the nodes that the settings name and that the node has stored ([`rejoining`](super::rejoining)).
+//! Decides whether a starting node with metadata of its own may act on them. The decision needs no I/O: the caller
+//! collects the rosters of the nodes that the settings name and that the node has stored
+//! ([`rejoining`](super::rejoining)).
 
 #[cfg(test)]
 mod tests;
@@ -14,7 +15,8 @@ pub enum Return {
     Continue,
     /// The node sets its metadata aside and joins as a new member, through the nodes at these addresses.
     JoinAgain(Vec<Address>),
-    /// The node is outdated, and its cluster has no active controller that could take it. It asks again after a short time.
+    /// The node is outdated, and its cluster has no active controller that could take it. It asks again after a short
+    /// time.
     Wait,
     /// The node's directory is a copy of that of the node at this address, which runs.
     Refuse(Address),

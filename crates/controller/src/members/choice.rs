@@ -1,7 +1,8 @@
 //! Chooses the voters of the quorum.
 //!
 //! - The voters that the operator names get votes, up to [`VOTERS_MAX`].
-//! - The cluster picks others until there are three. It never picks a second one without a third, because two voters must both run.
+//! - The cluster picks others until there are three. It never picks a second one without a third, because two voters
+//!   must both run.
 //! - A picked voter gives way to a named one, and to a member in a rack with fewer voters.
 //! - A node that lost its directory comes back as a new member, and takes the place of the one that it was before.
 //!
@@ -45,8 +46,8 @@ pub enum Step {
     Exchange { promoted: Vec<MemberId>, demoted: Vec<MemberId> },
 }
 
-/// Returns the next change that the voters need; `None` if they are as they should be. `named` is the number of voters that the
-/// operator wants.
+/// Returns the next change that the voters need; `None` if they are as they should be. `named` is the number of voters
+/// that the operator wants.
 pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Option<Step> {
     let present = || learners.iter().filter(|learner| learner.is_present);
     let former_self = |new: &Candidate| voters.iter().find(|old| old.member.node == new.member.node);
@@ -74,7 +75,8 @@ fn preference<'c>(learner: &Candidate, voters: impl Iterator<Item = &'c Candidat
     (!learner.is_named, in_rack_of(learner, voters).unwrap_or(usize::MAX), learner.member.node)
 }
 
-/// Returns the step by which `learner` takes the place of a voter that the cluster has picked; `None` if that improves nothing.
+/// Returns the step by which `learner` takes the place of a voter that the cluster has picked; `None` if that improves
+/// nothing.
 fn exchange(voters: &[Candidate], learner: &Candidate) -> Option<Step> {
     let crowd = |member: &Candidate| in_rack_of(member, voters.iter());
     let spreads = |voter: &Candidate| crowd(learner).zip(crowd(voter)).is_some_and(|(new, old)| new + 1 < old);
@@ -109,9 +111,9 @@ mod tests {
 
     use super::*;
 
-    /// Returns the members in `text`. Each is a node id, followed by letters: its rack `a` to `c`, `N` if it is named, `D` if it
-    /// is dead, `B` if it is behind, `F` if it must only follow, `H` if it got its vote by hand, `O` if its software is old, and `'`
-    /// if it has a new directory. Node 1 leads.
+    /// Returns the members in `text`. Each is a node id, followed by letters: its rack `a` to `c`, `N` if it is named,
+    /// `D` if it is dead, `B` if it is behind, `F` if it must only follow, `H` if it got its vote by hand, `O` if its
+    /// software is old, and `'` if it has a new directory. Node 1 leads.
     fn members(text: &str) -> Vec<Candidate> {
         let member = |word: &str| {
             let (node, directory) = (BrokerId(word[..1].parse().unwrap()), Uuid([word.contains('\'').into(); 16]));

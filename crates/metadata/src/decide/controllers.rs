@@ -7,8 +7,8 @@ use crate::records::{RegisterControllerRecord, UnregisterBrokerRecord};
 
 /// Registers a controller that has started. The latest registration under a node id counts.
 ///
-/// A node that has given up the role of a broker repeats its registration. That removes its broker once it is fenced and has no
-/// partitions. The broker would otherwise look like a node that is down.
+/// A node that has given up the role of a broker repeats its registration. That removes its broker once it is fenced
+/// and has no partitions. The broker would otherwise look like a node that is down.
 pub(super) fn register(image: &Image, intent: &RegisterControllerRecord) -> Decision<()> {
     let is_known = image.controllers().any(|known| **known == *intent);
     let mut records = if is_known { Vec::new() } else { vec![intent.clone().into()] };

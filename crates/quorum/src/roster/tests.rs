@@ -11,8 +11,8 @@ fn member(word: &str) -> Voter {
     Voter { node: BrokerId(node.into()), directory, endpoints, ..Voter::default() }
 }
 
-/// Returns the roster in `text`: the node, its voters, its learners, and the range of indexes for which it knows those voters.
-/// `leads` or `follows` at the end says that it has a leader.
+/// Returns the roster in `text`: the node, its voters, its learners, and the range of indexes for which it knows those
+/// voters. `leads` or `follows` at the end says that it has a leader.
 fn roster(text: &str) -> Roster {
     let parts: Vec<&str> = text.split('|').map(str::trim).collect();
     let members = |part: &str| part.split_whitespace().map(member).collect();

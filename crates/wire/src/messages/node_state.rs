@@ -22,8 +22,8 @@ pub struct NodeStateRequest<'a> {
     pub node_id: i32,
     /// The id of the log directory in which the starting node has its metadata log.
     pub directory_id: Uuid,
-    /// The members of the quorum as the asking node knows them, in the encoding of the consensus; empty from a node that doesn't run
-    /// yet, and from older releases.
+    /// The members of the quorum as the asking node knows them, in the encoding of the consensus; empty from a node
+    /// that doesn't run yet, and from older releases.
     #[kafka(tag = 0)]
     pub roster: &'a [u8],
 }
@@ -56,8 +56,8 @@ pub struct NodeStateResponse<'a> {
     pub active_controller_id: i32,
     /// The controllers that the responding node knows.
     pub controllers: Array<'a, Controller<'a>>,
-    /// The members of the quorum as the responding node knows them, in the encoding of the consensus; empty for a node of another
-    /// cluster, and from older releases.
+    /// The members of the quorum as the responding node knows them, in the encoding of the consensus; empty for a node
+    /// of another cluster, and from older releases.
     #[kafka(tag = 0)]
     pub roster: &'a [u8],
 }

@@ -1,4 +1,5 @@
-//! The members of the quorum follow what operators do: they restore backups, move and copy nodes, replace disks, and change roles.
+//! The members of the quorum follow what operators do: they restore backups, move and copy nodes, replace disks, and
+//! change roles.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -38,7 +39,8 @@ fn until_voters(node: &Broker, expected: &[i64]) {
     until(node, &["cluster", "quorum"], |quorum| voters(quorum) == expected);
 }
 
-/// Returns three nodes with a topic that has one record. Node 1 is stopped, and has the data of the time when it was alone.
+/// Returns three nodes with a topic that has one record. Node 1 is stopped, and has the data of the time when it was
+/// alone.
 fn with_old_backup() -> Option<(Nodes, String)> {
     let mut nodes = Nodes::start(1)?;
     let (data, backup) = (nodes.node(1).data_dir(), nodes.node(1).home().join("backup"));
