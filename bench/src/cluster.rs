@@ -38,8 +38,8 @@ pub enum Measurement {
     Kill,
     /// The time without writes after `kill -9` of a leader, with a session of one second.
     KillShort,
-    /// With default settings: the time until all partitions take writes after a node died or fell silent, the return of its leaderships,
-    /// and the nodes that are fenced while partitions are created on saturated cores.
+    /// With default settings: the time until all partitions take writes after a node died or fell silent, the return of
+    /// its leaderships, and the nodes that are fenced while partitions are created on saturated cores.
     Failover,
     /// The time in which a node copies the records that it missed, and the latency of other records meanwhile.
     CatchUp,

@@ -253,11 +253,13 @@ enum Program {
         /// The number of runs of each workload. With more than two, the first one only warms the servers up.
         #[arg(long, default_value_t = 4)]
         rounds: usize,
-        /// The number of times that a node is killed or stopped. Each time ends the leadership of ten partitions. Every second time, the
-        /// node has the active controller. `failover` kills a node with the active controller this often, and one without.
+        /// The number of times that a node is killed or stopped. Each time ends the leadership of ten partitions. Every
+        /// second time, the node has the active controller. `failover` kills a node with the active controller this
+        /// often, and one without.
         #[arg(long, default_value_t = 20)]
         faults: usize,
-        /// The number that replaces `--faults` in `failover` for Apache Kafka, which needs 20 s for each kill and restart.
+        /// The number that replaces `--faults` in `failover` for Apache Kafka, which needs 20 s for each kill and
+        /// restart.
         #[arg(long, default_value_t = 2)]
         kafka_faults: usize,
         /// The number of partitions that `failover` creates on saturated cores.

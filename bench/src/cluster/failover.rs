@@ -1,5 +1,5 @@
-//! Measures with default settings how soon all partitions take writes again after a node has died or fallen silent, and how soon the node
-//! gets its leaderships back.
+//! Measures with default settings how soon all partitions take writes again after a node has died or fallen silent, and
+//! how soon the node gets its leaderships back.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::channel;
@@ -16,7 +16,8 @@ use crate::e2e::raw::Connection;
 use crate::harness::PATIENCE;
 use crate::speed::values::{batch, random};
 
-/// The topics, each with the replicas of all its partitions. So each node leads a third of the partitions, and follows in the others.
+/// The topics, each with the replicas of all its partitions. So each node leads a third of the partitions, and follows
+/// in the others.
 pub const TOPICS: [(&str, [i32; COUNT]); COUNT] =
     [("prefers-1", [1, 2, 3]), ("prefers-2", [2, 3, 1]), ("prefers-3", [3, 1, 2])];
 const PARTITIONS: i32 = 10;
@@ -77,8 +78,8 @@ fn leaders_return(nodes: &mut Nodes) -> Result<Figures> {
     restore(nodes).map(|()| figures)
 }
 
-/// Lets `fault` strike the node `id` under load, and brings the node back afterwards. Returns the time from the fault until each
-/// partition has acknowledged a write with `acks=all` on the other nodes.
+/// Lets `fault` strike the node `id` under load, and brings the node back afterwards. Returns the time from the fault
+/// until each partition has acknowledged a write with `acks=all` on the other nodes.
 fn outage(nodes: &mut Nodes, fault: Fault, id: i32) -> Result<Duration> {
     let (all, is_over, (sender, _writes)) = (nodes.addresses(), AtomicBool::new(false), channel());
     let pid = Pid::from_raw(i32::try_from(nodes.node_mut(id).pid()?)?).context("no process has the id 0")?;
@@ -140,7 +141,8 @@ fn restore(nodes: &Nodes) -> Result<()> {
     TOPICS.iter().try_for_each(|(topic, _)| nodes.restore(topic).and_then(|()| nodes.until_agreed(topic)))
 }
 
-/// Returns the number of `times`, and their percentiles by the nearest rank. So p99 of up to 100 times is the longest one.
+/// Returns the number of `times`, and their percentiles by the nearest rank. So p99 of up to 100 times is the longest
+/// one.
 fn figures(name: &str, mut times: Vec<Duration>) -> Figures {
     times.sort_unstable();
     let percentile = |percent: usize| {

@@ -19,7 +19,8 @@ const SPINNERS: usize = 2;
 const CREATION_MAX: Duration = Duration::from_secs(75);
 /// The time between two looks at the new partitions.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
-/// The topics with one partition and one replica, on each node. Fencing the node raises the leader epoch, and so does its return.
+/// The topics with one partition and one replica, on each node. Fencing the node raises the leader epoch, and so does
+/// its return.
 const SINGLES: [&str; COUNT] = ["only-on-1", "only-on-2", "only-on-3"];
 
 /// Creates `count` partitions with one replica on saturated cores. The nodes must have the topics of [`TOPICS`].
@@ -58,7 +59,8 @@ pub fn measure(nodes: &Nodes, count: usize) -> Result<Figures> {
     Ok(figures)
 }
 
-/// Creates `count` partitions, and waits until the cluster has `total` usable ones. Fails when the first node has ended.
+/// Creates `count` partitions, and waits until the cluster has `total` usable ones. Fails when the first node has
+/// ended.
 fn create_all(addresses: &[String], count: usize, total: usize) -> Result<()> {
     for (topic, partitions) in fill::topics(count) {
         while !create(&addresses[0], &topic, partitions)? {

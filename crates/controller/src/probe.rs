@@ -1,7 +1,7 @@
 //! Probes: small requests by which each voter learns whether the processes of other nodes run.
 //!
-//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`Probe`] for it. An event loop of the other node
-//! answers, so a probe waits for no disk and no decision on either side.
+//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`Probe`] for it. An event loop
+//! of the other node answers, so a probe waits for no disk and no decision on either side.
 
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ pub enum Probe {
     Answered,
     /// The node has not answered for one [`PROBE_INTERVAL`]. A longer stall of the prober counts as one interval.
     Unanswered,
-    /// The node has closed the connection, and has refused the attempts to connect again. Reported once for each connection.
+    /// The node has closed the connection, and has refused the attempts to connect again. Reported once for each
+    /// connection.
     Refused,
 }
 
@@ -29,7 +30,8 @@ pub enum Probe {
 pub struct ProbeTarget {
     /// The id of the node.
     pub node: BrokerId,
-    /// The epoch of the registration of the node's broker; -1 without one. A new process is worth an attempt to connect at once.
+    /// The epoch of the registration of the node's broker; -1 without one. A new process is worth an attempt to connect
+    /// at once.
     pub broker_epoch: i64,
     /// The listeners of the node.
     pub listeners: ProbedListeners,
@@ -44,8 +46,8 @@ pub enum ProbedListeners {
     Broker(Vec<Endpoint>),
 }
 
-/// Returns the nodes that the node `own` probes: none unless it votes, otherwise all that announce quick failover. Followers probe, too,
-/// so that a new active controller knows at once who has failed.
+/// Returns the nodes that the node `own` probes: none unless it votes, otherwise all that announce quick failover.
+/// Followers probe, too, so that a new active controller knows at once who has failed.
 pub(crate) fn targets(own: BrokerId, voters: &[Voter], image: &Image) -> Vec<ProbeTarget> {
     let votes = |node: BrokerId| voters.iter().any(|voter| voter.node == node);
     if !votes(own) {

@@ -1,5 +1,5 @@
-//! The requests that wait for the active controller. Those of nodes overtake those of clients, so that no flood of clients makes a node
-//! seem dead or keeps its replicas out of sync.
+//! The requests that wait for the active controller. Those of nodes overtake those of clients, so that no flood of
+//! clients makes a node seem dead or keeps its replicas out of sync.
 
 use std::collections::VecDeque;
 
@@ -10,8 +10,8 @@ use crate::request::{Request, Ticket};
 /// The waiting requests, by their urgency.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
-    /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them change nothing, and are
-    /// answered while a decision is being committed.
+    /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them
+    /// change nothing, and are answered while a decision is being committed.
     pub(crate) signs_of_life: VecDeque<(Ticket, Request)>,
     pub(crate) of_nodes: VecDeque<(Ticket, Request)>,
     pub(crate) of_clients: VecDeque<(Ticket, Request)>,
@@ -35,8 +35,8 @@ impl Queue {
 }
 
 impl Request {
-    /// Returns whether clients cause requests of this kind, so that there may be any number of them. A node has only a few of its own
-    /// under way.
+    /// Returns whether clients cause requests of this kind, so that there may be any number of them. A node has only a
+    /// few of its own under way.
     pub fn is_of_client(&self) -> bool {
         !matches!(
             self,

@@ -1,6 +1,8 @@
-//! Decides when a broker that was away gets its leaderships back: soon after one failure, and later after each further one.
+//! Decides when a broker that was away gets its leaderships back: soon after one failure, and later after each further
+//! one.
 //!
-//! Every controller keeps this state, because the node that fails again and again may be the one with the active controller.
+//! Every controller keeps this state, because the node that fails again and again may be the one with the active
+//! controller.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,7 +50,8 @@ impl Returns {
         }
     }
 
-    /// Assumes that all brokers lack leaderships. A new active controller doesn't know what the former one has left undone.
+    /// Assumes that all brokers lack leaderships. A new active controller doesn't know what the former one has left
+    /// undone.
     pub(crate) fn owe_all(&mut self) {
         self.brokers.values_mut().for_each(|history| history.is_owed = true);
     }

@@ -65,7 +65,8 @@ struct Session {
     /// The end of the metadata log when the broker's last partition got another leader. The broker may stop once all others know
     /// that.
     moved_at: Option<Offset>,
-    /// The end of the metadata log after the last decision that may have taken leaderships from the broker without its consent.
+    /// The end of the metadata log after the last decision that may have taken leaderships from the broker without its
+    /// consent.
     deposed_at: Offset,
 }
 

@@ -1,4 +1,5 @@
-//! Adapts the elections of the quorum to what probes show: a dead leader is replaced at once, and a busy one gets more time.
+//! Adapts the elections of the quorum to what probes show: a dead leader is replaced at once, and a busy one gets more
+//! time.
 
 use std::time::Duration;
 
@@ -7,8 +8,8 @@ use record::{BrokerId, LeaderEpoch};
 
 use crate::suspicions::Suspicions;
 
-/// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s. A controller that is stuck for
-/// longer, for example on its disk, is replaced.
+/// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s. A controller
+/// that is stuck for longer, for example on its disk, is replaced.
 const PATIENCE_TICKS: u32 = 40;
 /// The time before the first candidacy, in which the other voters notice the leader's death, too.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -43,8 +44,8 @@ struct Hurry {
 }
 
 impl Succession {
-    /// Advances the clock of the quorum by a tick. Its election timeout doesn't pass while the awaited processes run: that of the leader,
-    /// or on the leader those of a majority.
+    /// Advances the clock of the quorum by a tick. Its election timeout doesn't pass while the awaited processes run:
+    /// that of the leader, or on the leader those of a majority.
     pub(crate) fn tick(&mut self, quorum: &mut Quorum, suspicions: &Suspicions) {
         if !quorum.nears_timeout() {
             self.prolonged = 0;

@@ -1,6 +1,7 @@
 //! Decides from the results of probes which nodes have probably failed, long before their sessions expire.
 //!
-//! Only a node that has answered a probe can become a suspect. A firewall that has always kept probes away thus changes nothing.
+//! Only a node that has answered a probe can become a suspect. A firewall that has always kept probes away thus changes
+//! nothing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +13,13 @@ use crate::probe::Probe;
 
 /// The number of unanswered probes in a row from which on a node is not known to run.
 const DOUBT: u32 = 2;
-/// The number of unanswered probes in a row from which on a node counts as one of many that have fallen silent together.
+/// The number of unanswered probes in a row from which on a node counts as one of many that have fallen silent
+/// together.
 const QUIET: u32 = 4;
 /// The number of unanswered probes in a row that makes a node a suspect: 2 s.
 const SILENT: u32 = 8;
-/// The number that replaces [`SILENT`] while many nodes are silent: 6 s. The cause is then more likely near this node, or passes soon.
+/// The number that replaces [`SILENT`] while many nodes are silent: 6 s. The cause is then more likely near this node,
+/// or passes soon.
 const SILENT_AMONG_MANY: u32 = 24;
 /// The time after a refusal in which messages of the node prove nothing, because it may have sent them before it died.
 const STRAGGLERS: Duration = Duration::from_millis(250);
@@ -71,8 +74,8 @@ impl Suspicions {
         quiet > 1 && 3 * quiet > serving().count()
     }
 
-    /// Takes another sign of life than the answer to a probe: a heartbeat, or a message of the quorum. If it comes from a suspect, probes
-    /// have misjudged the node, and don't count until it answers one again.
+    /// Takes another sign of life than the answer to a probe: a heartbeat, or a message of the quorum. If it comes from
+    /// a suspect, probes have misjudged the node, and don't count until it answers one again.
     pub(crate) fn heard(&mut self, node: BrokerId, now: Duration) {
         match self.nodes.get_mut(&node) {
             Some(Contact::Trusted { unanswered }) => *unanswered = 0,

@@ -125,8 +125,8 @@ impl Upkeep {
         }
     }
 
-    /// Elects `brokers` where they are the preferred replica and in sync. Returns those of them that don't lead all partitions yet which
-    /// prefer them.
+    /// Elects `brokers` where they are the preferred replica and in sync. Returns those of them that don't lead all
+    /// partitions yet which prefer them.
     fn prefer(&mut self, image: &Image, brokers: &BTreeSet<BrokerId>) -> BTreeSet<BrokerId> {
         let (mut lacking, mut elections) = (BTreeSet::new(), Vec::new());
         for topic in image.topics().iter() {

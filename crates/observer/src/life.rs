@@ -211,7 +211,8 @@ impl Life {
         self.timing.heartbeat_interval = interval;
     }
 
-    /// Lets the next request leave now, because the connection to the active controller has ended or another one is active.
+    /// Lets the next request leave now, because the connection to the active controller has ended or another one is
+    /// active.
     pub fn hurry(&mut self, now: Duration) {
         self.next_at = self.next_at.min(now);
     }

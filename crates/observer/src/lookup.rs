@@ -16,8 +16,8 @@ use crate::kafka_errors::{FENCED_LEADER_EPOCH, NONE, NOT_CONTROLLER, NOT_LEADER_
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 /// The longest pause between two requests.
 const LONGEST_PAUSE: Duration = Duration::from_millis(320);
-/// The number of requests after the loss of the active controller that follow each other with the shortest pause, because a successor
-/// is usually elected in that time.
+/// The number of requests after the loss of the active controller that follow each other with the shortest pause,
+/// because a successor is usually elected in that time.
 const EAGER_REQUESTS: u32 = 25;
 
 /// The controller to ask next, and what is known about the active one.
@@ -33,7 +33,8 @@ pub(crate) struct Lookup {
     active: Option<BrokerId>,
     epoch: LeaderEpoch,
     failures: u32,
-    /// The active controller that was lost a moment ago, and the number of eager requests that are left. They go to the others.
+    /// The active controller that was lost a moment ago, and the number of eager requests that are left. They go to the
+    /// others.
     lost: Option<(Address, u32)>,
     not_before: Duration,
 }

@@ -1,4 +1,5 @@
-//! Lets the owner of a member shorten and prolong the election timeout, because it knows whether the processes of other members run.
+//! Lets the owner of a member shorten and prolong the election timeout, because it knows whether the processes of other
+//! members run.
 //!
 //! Raft's safety never depends on time, so a wrong call costs at most an election.
 
@@ -12,7 +13,8 @@ use crate::node::Quorum;
 const NEAR_TICKS: usize = 2;
 
 impl Quorum {
-    /// Returns whether this follower will soon give up its leader, or this leader will soon check that a majority follows it.
+    /// Returns whether this follower will soon give up its leader, or this leader will soon check that a majority
+    /// follows it.
     pub fn nears_timeout(&self) -> bool {
         let raft = &self.engine.raft;
         // The timeout also ends a failed transfer of the leadership, during which nothing can be decided.
@@ -26,8 +28,8 @@ impl Quorum {
         self.engine.raft.election_elapsed = self.engine.raft.election_elapsed.saturating_sub(1);
     }
 
-    /// Makes this follower vote for another candidate at once. Otherwise it ignores candidates for an election timeout after the last
-    /// message of its leader. The next such message restores the leader.
+    /// Makes this follower vote for another candidate at once. Otherwise it ignores candidates for an election timeout
+    /// after the last message of its leader. The next such message restores the leader.
     pub fn forget_leader(&mut self) {
         if self.engine.raft.state == StateRole::Follower {
             self.engine.raft.leader_id = raft::INVALID_ID;
@@ -42,7 +44,8 @@ impl Quorum {
         }
     }
 
-    /// Returns whether `message` shows that the leader which this member follows has lost its leadership, because it asks for votes.
+    /// Returns whether `message` shows that the leader which this member follows has lost its leadership, because it
+    /// asks for votes.
     pub fn shows_resignation(&self, message: &Message) -> bool {
         let (raft, message) = (&self.engine.raft, &message.inner);
         message.msg_type == MessageType::MsgRequestPreVote && message.from == raft.leader_id && message.term > raft.term

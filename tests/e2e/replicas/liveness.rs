@@ -1,4 +1,5 @@
-//! Tests that a dead node is replaced before its session ends, that a wrong suspicion does no harm, and that load isn't taken for death.
+//! Tests that a dead node is replaced before its session ends, that a wrong suspicion does no harm, and that load isn't
+//! taken for death.
 
 use std::process::Command;
 use std::thread;

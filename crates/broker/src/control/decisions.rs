@@ -25,8 +25,8 @@ use crate::log_dirs::LogDirs;
 use crate::logs_open::LogsOpen;
 use crate::metrics::{Metrics, ThreadEndGuard};
 
-/// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and retry; no event loop
-/// blocks.
+/// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and
+/// retry; no event loop blocks.
 const CLIENTS_MAX: usize = 1024;
 
 /// The largest number of orders that wait for the thread. Clients can't take all places.
@@ -215,8 +215,8 @@ impl Decisions {
 }
 
 impl Running {
-    /// Takes all waiting orders before each decision for a client. So ticks, heartbeats and messages of the quorum wait for one such
-    /// decision at most.
+    /// Takes all waiting orders before each decision for a client. So ticks, heartbeats and messages of the quorum wait
+    /// for one such decision at most.
     fn run(mut self, orders: &Receiver<Order>) {
         while let Some(first) = self.next(orders) {
             // The results of most probes change nothing, so they can wait for the next tick.
@@ -237,8 +237,8 @@ impl Running {
         }
     }
 
-    /// Returns the next order. Returns `Some(None)` when the controller has work without one, and `None` when nobody can send orders any
-    /// more.
+    /// Returns the next order. Returns `Some(None)` when the controller has work without one, and `None` when nobody
+    /// can send orders any more.
     fn next(&mut self, orders: &Receiver<Order>) -> Option<Option<Order>> {
         if self.has_more {
             return Some(None);
@@ -409,8 +409,8 @@ impl Running {
     }
 }
 
-/// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs are opened, in
-/// which a broker without the response to its heartbeat would send no further one.
+/// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs
+/// are opened, in which a broker without the response to its heartbeat would send no further one.
 fn needs_hosting(answer: &Result<Answer, ControlError>) -> bool {
     match answer {
         // Clients of a broker that stops ask this node for the new leaders.

@@ -1,7 +1,9 @@
-//! The lease of a broker: the time for which it can trust that no other replica has taken over the partitions that it leads.
+//! The lease of a broker: the time for which it can trust that no other replica has taken over the partitions that it
+//! leads.
 //!
-//! Without a lease, a leader acknowledges `acks=1` only when its followers in sync have the records. A follower that still copies them
-//! isn't the new leader. So nodes go on serving while the controllers are down, and a leader that is cut off from both stops.
+//! Without a lease, a leader acknowledges `acks=1` only when its followers in sync have the records. A follower that
+//! still copies them isn't the new leader. So nodes go on serving while the controllers are down, and a leader that is
+//! cut off from both stops.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -12,7 +14,8 @@ use host::Clock;
 use record::{Offset, PartitionIndex, Uuid};
 use tokio::sync::Notify;
 
-/// The time for which followers may lack records of a leader without a lease, until it takes them for lost and refuses further records.
+/// The time for which followers may lack records of a leader without a lease, until it takes them for lost and refuses
+/// further records.
 const FOLLOWERS_LOST: Duration = Duration::from_secs(1);
 /// The end of a lease that needs no renewal, because there is no other node.
 const ENDLESS: u64 = u64::MAX;
@@ -23,7 +26,8 @@ pub struct Lease {
     /// The end of the lease, in milliseconds on the monotonic clock.
     until_ms: AtomicU64,
     renewals: Notify,
-    /// The oldest record of each partition that was taken without a lease and may not be committed, with the time of that.
+    /// The oldest record of each partition that was taken without a lease and may not be committed, with the time of
+    /// that.
     unconfirmed: Mutex<Unconfirmed>,
 }
 
@@ -74,7 +78,8 @@ impl Lease {
         self.until_ms.store(0, Relaxed);
     }
 
-    /// Returns whether a partition takes further records without a lease, because its followers have copied the earlier ones in time.
+    /// Returns whether a partition takes further records without a lease, because its followers have copied the earlier
+    /// ones in time.
     pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LogEnds, now: Duration) -> bool {
         let mut unconfirmed = self.unconfirmed();
         let (oldest, since) = unconfirmed.entry(partition).or_insert((ends.log_end, now));

@@ -1,7 +1,8 @@
 //! Probes the nodes that this node's controller names, and reports the results to it.
 //!
-//! Each node gets a connection of its own, over which it answers ApiVersions. When its process dies, its system closes that connection
-//! and refuses new ones, which is evidence within milliseconds. Time-outs and failed name lookups count only as silence.
+//! Each node gets a connection of its own, over which it answers ApiVersions. When its process dies, its system closes
+//! that connection and refuses new ones, which is evidence within milliseconds. Time-outs and failed name lookups count
+//! only as silence.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -28,8 +29,8 @@ const QUICK_PAUSE: Duration = Duration::from_millis(5);
 /// The pause after a failed handshake or login. The other node logs each one.
 const REJECTED_PAUSE: Duration = Duration::from_secs(5);
 
-/// Keeps a task for each node that `control` wants probed, until the controller has stopped. `listener` is the name of the listener at
-/// which this node connects to others.
+/// Keeps a task for each node that `control` wants probed, until the controller has stopped. `listener` is the name of
+/// the listener at which this node connects to others.
 pub(super) async fn probe_nodes(control: Control, connect: ConnectOptions, listener: &str) {
     let mut wanted = control.probe_targets();
     let mut tasks: BTreeMap<BrokerId, (ProbeTarget, AbortHandle)> = BTreeMap::new();

@@ -1,4 +1,5 @@
-//! The part of a controller that tells load from death: the time, probes and heartbeats. None of it waits for a decision.
+//! The part of a controller that tells load from death: the time, probes and heartbeats. None of it waits for a
+//! decision.
 
 use std::time::Duration;
 
@@ -13,16 +14,18 @@ use crate::request::{Answer, Refused, Request};
 use crate::sessions::Transition;
 
 impl Controller {
-    /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the controller work;
+    /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the
+    /// controller work;
     /// `None` while the controller needs no ticks.
     pub fn due_at(&self) -> Option<Duration> {
         self.needs_ticks().then(|| self.succession.due_at().map_or(self.next_tick, |at| at.min(self.next_tick)))
     }
 
-    /// Makes a tick if one is due, and returns whether it was. The owner calls this before each piece of work, however busy it is.
+    /// Makes a tick if one is due, and returns whether it was. The owner calls this before each piece of work, however
+    /// busy it is.
     ///
-    /// A call that comes late shows a stall of this controller, in which it couldn't hear other nodes. The stall counts as one tick, and
-    /// not against sessions.
+    /// A call that comes late shows a stall of this controller, in which it couldn't hear other nodes. The stall counts
+    /// as one tick, and not against sessions.
     pub fn pass_time(&mut self, now: Now) -> bool {
         let Some(late) = now.monotonic.checked_sub(self.next_tick) else { return false };
         if late > TICK {
@@ -76,7 +79,8 @@ impl Controller {
         }
     }
 
-    /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster metadata.
+    /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster
+    /// metadata.
     fn answer_at_once(&mut self, request: &Request, now: Now) -> Result<Option<Answer>, Refused> {
         let image = self.quorum.image();
         match request {
@@ -95,8 +99,8 @@ impl Controller {
         }
     }
 
-    /// Lets other replicas take over from suspects, also in partitions that were created after the suspicion arose. Returns the end of
-    /// the log with that change; `None` if nothing changes.
+    /// Lets other replicas take over from suspects, also in partitions that were created after the suspicion arose.
+    /// Returns the end of the log with that change; `None` if nothing changes.
     pub(super) fn replace_suspects(&mut self, now: Now) -> Option<LogEnd> {
         let image = self.quorum.image();
         let present = (self.suspicions.suspects(&image), image.end());

@@ -1,7 +1,7 @@
 //! Decides on the partitions of suspects: brokers that have probably failed, although their sessions have not expired.
 //!
-//! A suspicion may be wrong, so it changes only what another replica can take over without a loss. The broker isn't fenced: clients
-//! still find the partitions that stay with it.
+//! A suspicion may be wrong, so it changes only what another replica can take over without a loss. The broker isn't
+//! fenced: clients still find the partitions that stay with it.
 
 use record::BrokerId;
 
@@ -21,8 +21,8 @@ pub struct ReplaceSuspects {
     pub suspects: Vec<BrokerId>,
 }
 
-/// Takes the suspects out of the in-sync replicas of each partition that has another replica in sync, and elects such a replica where
-/// a suspect leads. Returns the number of changed partitions.
+/// Takes the suspects out of the in-sync replicas of each partition that has another replica in sync, and elects such a
+/// replica where a suspect leads. Returns the number of changed partitions.
 pub(super) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &ReplaceSuspects) -> Decision<usize> {
     let rules = Rules::new(image, defaults);
     let changes = partitions(image).filter_map(|known| without_suspects(&rules, known, &intent.suspects));
@@ -43,14 +43,15 @@ fn without_suspects(
     let change = rules.change(known, Wanted { isr: others.clone(), ..Wanted::present(partition) })?;
     let next = partition.after(&change);
     let is_clean = next.leader.is_some_and(|leader| others.contains(&leader));
-    // New eligible leaders show that too few replicas would stay in sync. Producers gain nothing if a follower leaves then.
+    // New eligible leaders show that too few replicas would stay in sync. Producers gain nothing if a follower leaves
+    // then.
     let helps = next.leader != partition.leader || next.elr().len() <= partition.elr().len();
     (is_clean && helps).then_some(change)
 }
 
 impl AlterPartitions {
-    /// Marks the replicas on `suspects` as not eligible, unless they are in sync already. A leader doesn't know of the suspicion, and
-    /// may take a follower for alive because of its last fetch.
+    /// Marks the replicas on `suspects` as not eligible, unless they are in sync already. A leader doesn't know of the
+    /// suspicion, and may take a follower for alive because of its last fetch.
     pub fn bar(&mut self, image: &Image, suspects: &[BrokerId]) {
         for wanted in &mut self.partitions {
             let partition = image.topic_by_id(wanted.topic_id).and_then(|topic| topic.partition(wanted.index));

@@ -260,8 +260,8 @@ impl PartitionAppend {
         Some(reached.and_then(|()| if has_too_few() { Err(PartitionAppendError::TooFewInSync) } else { Ok(()) }))
     }
 
-    /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs this `safety`; `None`
-    /// when the append failed.
+    /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs
+    /// this `safety`; `None` when the append failed.
     pub fn ack_point(&self, safety: Safety) -> Option<AckPoint> {
         let point = self.ack_point.as_ref().ok()?;
         Some(safety.ack_point(*point, &self.partition))

@@ -17,7 +17,8 @@ use crate::{Heartbeat, HeartbeatReply, Options, PROBE_INTERVAL, Ticket, UpkeepOp
 const STEP: Duration = Duration::from_millis(10);
 const VOTERS: [i32; 3] = [1, 2, 3];
 
-/// Three controllers and some brokers, whose messages take one [`STEP`]. The brokers 1 to 3 share their processes with the controllers.
+/// Three controllers and some brokers, whose messages take one [`STEP`]. The brokers 1 to 3 share their processes with
+/// the controllers.
 struct Cluster {
     controllers: BTreeMap<i32, Controller>,
     brokers: Vec<i32>,
