@@ -21,7 +21,9 @@ fn the_last_member_continues_with_everything_in_its_log() {
     disk.forget_history();
 
     let recovered = recover_node(&disk).unwrap();
-    assert_eq!((recovered.node, recovered.end, recovered.cluster), (BrokerId(2), unconfirmed, cluster));
+    // One more record lets the producer ids skip ahead.
+    let end = metadata::LogEnd { offset: unconfirmed.offset + 1, ..unconfirmed };
+    assert_eq!((recovered.node, recovered.end, recovered.cluster), (BrokerId(2), end, cluster));
     assert_eq!(recovered.lost, others);
     assert!(recovered.unconfirmed >= 1);
     for crashed in disk.crash_points() {
