@@ -71,7 +71,8 @@ pub(super) struct Wanted {
     pub(super) damaged: Vec<BrokerId>,
     /// A broker that has crashed and still has its disks. Its replica lacks no committed record if the crash lost none.
     pub(super) crashed: Option<BrokerId>,
-    /// A broker that is no last known eligible leader any more, because it can't vouch for its records through an earlier crash.
+    /// A broker that is no last known eligible leader any more, because its directories are not those of its last
+    /// process.
     pub(super) forgotten: Option<BrokerId>,
     /// A broker that has none of its former log directories.
     pub(super) emptied: Option<BrokerId>,
