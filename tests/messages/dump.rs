@@ -23,7 +23,8 @@ const OUR_FIELDS: [&str; 13] = [
     ", continued_broker_epoch: -1",
     ", include_status: false",
     ", status: NodeStatus { node_id: -1, is_starting: false, active_controller_id: -1, metadata_age_ms: 0, voters: [], \
-     cordoned_brokers: [], offline_replicas: 0, overridden_settings: [], exempts_adding_replicas: false }",
+     cordoned_brokers: [], former_brokers: [], offline_replicas: 0, overridden_settings: [], \
+     exempts_adding_replicas: false }",
     ", ack_when_committed: true",
     ", cordoned_log_dirs: None",
     ", transaction_version: 0",

@@ -36,6 +36,7 @@ pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden
         command: &setting.command,
     };
     let cordoned = view.image().brokers().filter(|broker| !broker.takes_partitions());
+    let former = view.image().brokers().filter(|broker| view.image().is_only_controller(broker.id));
     NodeStatus {
         node_id: node.config.node_id.0,
         is_starting: !node.logs_open.is_open(),
@@ -43,6 +44,7 @@ pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden
         metadata_age_ms: i64::try_from(health.metadata_age.as_millis()).unwrap_or(i64::MAX),
         voters: health.state.status.voters.iter().map(voter).collect(),
         cordoned_brokers: cordoned.map(|broker| broker.id.0).collect(),
+        former_brokers: former.map(|broker| broker.id.0).collect(),
         offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
         overridden_settings: overridden.iter().map(setting).collect(),
         exempts_adding_replicas: view.image().exempts_adding_replicas()

@@ -129,6 +129,23 @@ fn a_dead_controller_is_down_and_not_caught_up() {
 }
 
 #[test]
+fn a_broker_that_became_a_controller_alone_is_not_down() {
+    let Some(mut nodes) = Nodes::start(3) else { return };
+    nodes.create("left", &["--partitions", "3", "--replication-factor", "2"]);
+    assert!(nodes.node_mut(3).stop().success());
+    let listener = format!("listeners=CONTROLLER://{}", nodes.node(3).bootstrap());
+    let settings = ["process.roles=controller", "controller.listener.names=CONTROLLER", &listener];
+    nodes.node_mut(3).set_options(settings.iter().flat_map(|setting| ["--set", setting]).map(str::to_owned).collect());
+    nodes.node_mut(3).start_again();
+    let cluster = until(nodes.node(1), &["cluster"], |cluster| cluster["controllers_only"][0]["state"] == "running");
+    let problems = cluster["problems"].to_string();
+    assert!(problems.contains("node 3 is only a controller") && !problems.contains("remove"), "{problems}");
+    assert_eq!(cluster["down"], json!([]));
+    output_of(&mut ottla(nodes.node(1), &["cluster", "drain", "3"]), b"");
+    until_check_passes(nodes.node(1));
+}
+
+#[test]
 fn a_refused_drain_changes_nothing_and_a_cordoned_node_gets_its_replicas_back_on_a_new_disk() {
     let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
     let topic = nodes.create("kept", &["--partitions", "2"]);

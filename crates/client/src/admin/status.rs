@@ -39,6 +39,8 @@ pub struct NodeStatus {
     pub silent_voters: Vec<BrokerId>,
     /// The brokers that get no new partitions.
     pub cordoned: Vec<BrokerId>,
+    /// The fenced brokers whose nodes have started again as controllers alone.
+    pub former_brokers: Vec<BrokerId>,
     /// The number of replicas on the node whose logs could not be opened.
     pub offline_replicas: usize,
     /// The settings of the node's start that are not in force; empty if the client may not describe configs.
@@ -114,6 +116,7 @@ impl NodeStatus {
             voters: status.voters.iter().map(voter).collect(),
             silent_voters: silent.map(|voter| BrokerId(voter.node_id)).collect(),
             cordoned: status.cordoned_brokers.iter().map(BrokerId).collect(),
+            former_brokers: status.former_brokers.iter().map(BrokerId).collect(),
             offline_replicas: usize::try_from(status.offline_replicas).unwrap_or(0),
             overridden: status.overridden_settings.iter().map(setting).collect(),
             exempts_adding_replicas: status.exempts_adding_replicas,

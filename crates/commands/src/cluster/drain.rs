@@ -68,7 +68,8 @@ async fn drain(node: &RegisteredBroker, no_wait: bool, admin: &Admin, output: Ou
         let rest = async { Plan::new(id, admin).await?.carry_out(admin).await };
         partitions = rest.await.map_err(|failure| failure.with_hint(unfinished))?;
         if partitions.is_empty() {
-            let text = format!("node {id} has no partitions: stop it, then remove it with `ottla cluster remove {id}`");
+            let text =
+                format!("node {id} has no partitions; to remove it, stop it and run `ottla cluster remove {id}`");
             return Ok(output.line(&text, &json!({"node": id.0, "moving": 0}))?);
         }
     }

@@ -1,6 +1,6 @@
 //! One node in the overview of a cluster.
 
-use client::{Broker, BrokerId, Quorum, Topic};
+use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
 use super::survey::{QuorumState, Survey};
 use crate::behind::Behind;
@@ -10,7 +10,7 @@ use crate::behind::Behind;
 pub struct Node {
     /// The id, address and rack of the node.
     pub broker: Broker,
-    /// `false` for a node that only decides (`process.roles=controller`).
+    /// `false` for a node that only decides (`process.roles=controller`). It may have replicas from its time as a broker.
     pub has_partitions: bool,
     /// The state of the node, by the metadata and by its own answer.
     pub state: State,
@@ -58,12 +58,19 @@ impl State {
 impl Node {
     /// Returns all brokers and controllers of the cluster, sorted by id. `behind` is not set.
     pub fn all(survey: &Survey, topics: &[Topic]) -> Vec<Node> {
-        let registered = &survey.description.brokers;
-        let mut nodes: Vec<Node> =
-            registered.iter().map(|one| Node::of_broker(one.broker.clone(), one.is_fenced, survey, topics)).collect();
+        let former = survey.description.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
+        let (registered, voters) = (&survey.description.brokers, voters(survey));
+        let node = |one: &RegisteredBroker| match former.contains(&one.broker.id) {
+            true => {
+                let voter = voters.iter().find(|voter| voter.id == one.broker.id);
+                Node::of_controller(voter.unwrap_or(&one.broker).clone(), survey, topics)
+            }
+            false => Node::of_broker(one.broker.clone(), one.is_fenced, survey, topics),
+        };
+        let mut nodes: Vec<Node> = registered.iter().map(node).collect();
         let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
-        let controllers = voters(survey).into_iter().filter(|voter| !is_broker(voter.id));
-        nodes.extend(controllers.map(|voter| Node::of_controller(voter, survey)));
+        let controllers = voters.iter().filter(|voter| !is_broker(voter.id));
+        nodes.extend(controllers.map(|voter| Node::of_controller(voter.clone(), survey, topics)));
         nodes.sort_by_key(|node| node.broker.id);
         nodes
     }
@@ -101,7 +108,7 @@ impl Node {
 
     /// Returns a node that only decides. Its listener may be closed to this command, so the word of the active
     /// controller counts if that has given one.
-    fn of_controller(voter: Broker, survey: &Survey) -> Node {
+    fn of_controller(voter: Broker, survey: &Survey, topics: &[Topic]) -> Node {
         let (id, answers) = (voter.id, &survey.answers);
         let active = working(survey).and_then(|quorum| quorum.leader);
         let state = match active.and_then(|active| answers.status(active)) {
@@ -109,7 +116,7 @@ impl Node {
             None if active != Some(id) && answers.is_silent(id) => State::Silent,
             _ => State::Running,
         };
-        Node { has_partitions: false, state, ..Node::of_broker(voter, false, survey, &[]) }
+        Node { has_partitions: false, state, is_cordoned: false, ..Node::of_broker(voter, false, survey, topics) }
     }
 }
 

@@ -36,6 +36,11 @@ fn state(node: &Node) -> Option<String> {
         (State::Silent, _) => {
             format!("node {id} doesn't answer at {address}: check that it runs, and that this machine can reach it")
         }
+        (State::Running, replicas @ 1..) if !node.has_partitions => format!(
+            "node {id} is only a controller, but has {} from its time as a broker: move them to other nodes with \
+             `ottla cluster drain {id}`, or start it with process.roles=broker,controller",
+            plural(replicas as u64, "partition")
+        ),
         (State::Running, _) if node.lag.is_some_and(|lag| lag > LAG_MAX) => {
             format!("node {id} is late: it lacks the latest changes of topics and settings")
         }
@@ -61,7 +66,7 @@ fn offline(node: &Node) -> Option<String> {
 
 /// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
 pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
-    let runs = |id: &BrokerId| nodes.iter().any(|node| node.broker.id == *id && !node.is_down());
+    let runs = |id: &BrokerId| nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && !node.is_down());
     let all_run = |partition: &Partition| partition.replicas.iter().all(runs);
     let count = |is_counted: &dyn Fn(&Partition) -> bool| {
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
@@ -69,6 +74,7 @@ pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -
     let is_led = |partition: &Partition| partition.leader != BrokerId::NONE;
     let remedy = match nodes.iter().any(|node| node.has_partitions && node.is_down()) {
         true => "start the nodes that are down",
+        false if nodes.iter().any(|node| !node.has_partitions && node.replicas > 0) => "see the nodes above",
         false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
     };
     let found = [

@@ -84,6 +84,8 @@ pub struct NodeStatus<'a> {
     pub voters: Array<'a, StatusVoter<'a>>,
     /// The ids of the brokers that get no new partitions.
     pub cordoned_brokers: Array<'a, i32>,
+    /// The ids of the fenced brokers whose nodes have started again as controllers alone.
+    pub former_brokers: Array<'a, i32>,
     /// The number of replicas on the node whose logs could not be opened.
     pub offline_replicas: i32,
     /// The settings of the node's start that are not in force; empty if the client may not describe configs.
