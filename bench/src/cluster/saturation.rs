@@ -32,7 +32,11 @@ pub fn measure(nodes: &Nodes, count: usize) -> Result<Figures> {
     let (is_over, (done, is_done)) = (AtomicBool::new(false), channel());
     let took = scope(|scope| {
         for _ in 0..SPINNERS * available_parallelism().map_or(1, usize::from) {
-            scope.spawn(|| while !is_over.load(Relaxed) {});
+            scope.spawn(|| {
+                while !is_over.load(Relaxed) {
+                    std::hint::spin_loop()
+                }
+            });
         }
         let (begin, addresses) = (Instant::now(), addresses.clone());
         // A request may take longer than the measurement waits. The thread then ends with the nodes.

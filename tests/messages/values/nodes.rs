@@ -91,7 +91,7 @@ structs! {
         topic_id, partition_index, leader_epoch, log_start_offset, log_end_offset, high_watermark, epochs, is_intact,
     }
     report_logs::ReportedEpoch { epoch, start_offset }
-    report_logs::ReportLogsResponse { error_code }
+    report_logs::ReportLogsResponse { throttle_time_ms, error_code }
 
     explain_group::ExplainGroupRequest<'static> { group_id }
     explain_group::ExplainGroupResponse<'static> { error_code, entries }

@@ -21,7 +21,7 @@ pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Out
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     Handled::later(async move {
         let error_code = node.control.ask(intent).await.map_or_else(|error| error.code(), |_| ErrorCode::NONE);
-        move |outbox: &mut Outbox| responder.respond(outbox, &ReportLogsResponse { error_code })
+        move |outbox: &mut Outbox| responder.respond(outbox, &ReportLogsResponse { error_code, ..Default::default() })
     })
 }
 

@@ -104,8 +104,9 @@ pub(super) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
         return Vec::new();
     }
     let is_doubtful = |known: &KnownPartition<'_>| {
+        let has_leaders = !known.partition.elr().is_empty() || !known.partition.last_known_elr().is_empty();
         !known.partition.isr.is_empty()
-            && !(known.partition.elr().is_empty() && known.partition.last_known_elr().is_empty())
+            && has_leaders
             && (changed.contains(&ConfigResource::DefaultBroker)
                 || changed.contains(&ConfigResource::Topic(Arc::clone(&known.topic.name))))
     };

@@ -51,6 +51,8 @@ pub struct ReportedEpoch {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20007, versions = 0..=0, flexible = 0..)]
 pub struct ReportLogsResponse {
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    pub throttle_time_ms: i32,
     /// The reason why the controller did not take the report; `NONE` means success.
     pub error_code: ErrorCode,
 }
