@@ -6,12 +6,14 @@
 //! | file | purpose |
 //! |---|---|
 //! | `simulated/starting.rs` | founds or joins a cluster, and opens the controller |
+//! | `simulated/returning.rs` | finds out whether the cluster has gone on without a node |
 //! | `simulated/writing.rs` | batches of producers, markers of transactions, compactions |
 //! | `simulated/leading.rs` | fetches of followers, which wait for records |
 //! | `simulated/following.rs` | copies partitions from their leaders |
 
 mod following;
 mod leading;
+mod returning;
 mod starting;
 mod writing;
 
@@ -22,16 +24,18 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use config::{Replication, TopicConfig};
-use host::{Clock, Disk, Pool, Rng};
-use metadata::decide::{AlterPartitions, AlteredPartition};
+use host::{Clock, Pool, Rng};
+use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
-use record::{BrokerId, Uuid};
-use storage::{Log, LogConfig};
+use record::planted::{self, Bug};
+use record::{BrokerId, PartitionIndex, Uuid};
+use storage::{LastStop, Log, LogConfig, LogDir, SyncedTopics};
 use wire::messages::fetch::FetchRequest;
 
 use crate::control::Trash;
 use crate::fetching::sender::LeaderSide;
 use crate::followers::{Copier, Followed};
+use crate::integrity::Integrity;
 use crate::metrics::Metrics;
 use crate::partition::alterations::AlterationQueue;
 use crate::partition::flushing::FlushQueue;
@@ -41,11 +45,12 @@ use crate::view::{HostedPartition, HostedTopic, View};
 
 pub use crate::followers::PartitionKey;
 pub use crate::partition::Partition;
-pub use crate::start::founding::{Membership, NO_ANSWER, Named, NodeState, Starting, Step};
+pub use crate::start::founding::{Membership, NO_ANSWER, NodeState, Step};
 pub use crate::start::joining::JoinError;
 use following::Leaders;
 use leading::Sessions;
 pub use leading::{LeaderAnswer, ParkedFetch};
+pub use returning::{Origin, Place, worth_asking};
 pub use starting::{Admissions, JoinRequest, StartedNode, StartingNode};
 pub use writing::Appended;
 
@@ -53,6 +58,9 @@ pub use writing::Appended;
 pub struct Replicas {
     view: View,
     copier: Copier,
+    integrity: Integrity,
+    /// `true` once the logs were opened for the first time.
+    is_open: bool,
     /// The threads that flush logs, of which there are none: the pool flushes at once.
     _flush_pool: Arc<Pool>,
     flush_queue: FlushQueue<Partition>,
@@ -70,14 +78,17 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 impl Replicas {
     /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag` is out of sync.
-    pub fn new(this: BrokerId, disk: Disk, clock: Clock, max_lag: Duration) -> Replicas {
+    /// `dir` is the log directory, with the way in which the last process stopped.
+    pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastStop), clock: Clock, max_lag: Duration) -> Replicas {
         let (metrics, flush_pool) = (Metrics::new(clock), Arc::new(Pool::inline()));
         let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
         let settings = Replication { max_lag, ..Replication::default() };
-        let trash = Trash::new(disk, Arc::new(Pool::inline()));
+        let trash = Trash::new(dir.0.disk().clone(), Arc::new(Pool::inline()));
         Replicas {
             view: View::default(),
             copier: Copier { this, settings, trash, throttles: Arc::default(), metrics },
+            integrity: Integrity::read(this, [dir]),
+            is_open: false,
             _flush_pool: flush_pool,
             flush_queue,
             alterations: AlterationQueue::default(),
@@ -99,6 +110,12 @@ impl Replicas {
         settings: impl Fn(&Topic) -> TopicConfig,
         mut open: impl FnMut(PartitionKey, &str, Arc<LogConfig>) -> Result<Log, E>,
     ) -> Result<Vec<(PartitionKey, Log)>, E> {
+        if !std::mem::replace(&mut self.is_open, true) {
+            self.integrity.before_opening(image);
+        }
+        let durable = image.topics().iter().filter(|topic| settings(topic).flush_messages == 1);
+        let synced = SyncedTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
+        self.integrity.before_settings(&synced);
         let before = self.view.clone();
         let mut changed = Vec::new();
         for topic in image.topics().iter() {
@@ -115,9 +132,7 @@ impl Replicas {
                     Some(open) => HostedPartition::Open(Arc::clone(open)),
                     None => {
                         let log = open((topic.id, index), &topic.name, Arc::clone(settings.log()))?;
-                        let (queue, alterations) = (self.flush_queue.clone(), self.alterations.clone());
-                        let new = Partition::new(index, topic.id, Arc::clone(&settings), log, queue, alterations);
-                        HostedPartition::Open(Arc::new(new))
+                        HostedPartition::Open(self.open(topic, index, Arc::clone(&settings), log))
                     }
                 });
             }
@@ -125,7 +140,9 @@ impl Replicas {
         }
         let ids: Vec<Uuid> = changed.iter().map(|topic| topic.id).collect();
         self.view = before.next(Arc::clone(image), changed);
+        self.integrity.after_opening(&self.view);
         ids.into_iter().for_each(|id| self.follow_leaders(&before, id));
+        self.integrity.update(image, synced);
         // A broker may have become active, whose followers can join now.
         self.next_look = self.next_look.min(self.now() + PAUSE);
         let is_gone = |open: &Arc<Partition>| self.partition((open.topic_id(), open.index())).is_none();
@@ -146,6 +163,7 @@ impl Replicas {
             if earlier == Some(metadata) {
                 continue;
             }
+            partition.count_like_controllers(metadata, self.view.image());
             partition.follow(metadata, this, now);
             let is_new = earlier.is_none_or(|earlier| earlier.leader_epoch != metadata.leader_epoch);
             if let Some(leader) = metadata.leader.filter(|leader| is_new && *leader != this) {
@@ -164,6 +182,44 @@ impl Replicas {
     /// Returns all partitions of which this broker has a replica, by topic id and index.
     pub fn partitions(&self) -> BTreeMap<PartitionKey, Arc<Partition>> {
         open_partitions(&self.view).map(|partition| ((partition.topic_id(), partition.index()), partition)).collect()
+    }
+
+    /// Returns the epoch with which the broker vouches for its logs when it registers; -1 if it can't.
+    pub fn continued_epoch(&self) -> i64 {
+        if planted::is(Bug::KilledProcessesVouchForNothing) { -1 } else { self.integrity.continued_epoch() }
+    }
+
+    /// Describes the logs of the partitions without a leader.
+    pub fn leaderless_logs(&self) -> ReplicaLogs {
+        self.integrity.doubts().leaderless_logs(&self.view, self.copier.this)
+    }
+
+    /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory does. `settings`
+    /// returns the settings of a topic.
+    pub fn move_logs(&mut self, settings: impl Fn(&Topic) -> TopicConfig) {
+        let image = Arc::clone(self.view.image());
+        let replace = |topic: &Topic, open: &Arc<Partition>| {
+            let log = open.is_led_here().then(|| open.retire_to_move())??;
+            let moved = self.open(topic, open.index(), TopicSettings::new(settings(topic)), log);
+            if !planted::is(Bug::MovedLogsForgetFollowers) {
+                moved.continue_from(open);
+            }
+            moved.follow(topic.partition(open.index())?, self.copier.this, self.now());
+            Some(HostedPartition::Open(moved))
+        };
+        let moved = self.view.topics().filter_map(|hosted| {
+            let topic = image.topic_by_id(hosted.id)?;
+            let partitions = hosted.partitions.iter().map(|one| match one {
+                HostedPartition::Open(open) => replace(topic, open).unwrap_or_else(|| one.clone()),
+                other => other.clone(),
+            });
+            Some(HostedTopic { name: Arc::clone(&hosted.name), id: hosted.id, partitions: partitions.collect() })
+        });
+        self.view = self.view.next(Arc::clone(&image), moved.collect());
+    }
+
+    fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, log: Log) -> Arc<Partition> {
+        Arc::new(Partition::new(index, topic.id, settings, log, self.flush_queue.clone(), self.alterations.clone()))
     }
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.

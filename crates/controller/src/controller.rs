@@ -13,6 +13,7 @@ use metadata::decide::{
 use metadata::records::VotersRecord;
 use metadata::{Broker, Image, Intent, LogEnd, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{Message, ProposeError, Quorum};
+use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
 
 use crate::error::ControllerError;
@@ -276,7 +277,10 @@ impl Controller {
         let epoch = self.quorum.epoch();
         match self.quorum.is_leader() {
             true if self.active_since != Some(epoch) => {
-                let former = self.former.take().filter(|(node, _)| !self.suspicions.runs(*node));
+                let former = match planted::is(Bug::FormerLeaderStaysSilent) {
+                    true => self.former,
+                    false => self.former.take().filter(|(node, _)| !self.suspicions.runs(*node)),
+                };
                 self.sessions.begin(&self.quorum.image(), former, now.monotonic);
                 self.upkeep.begin(now.monotonic);
                 self.active_since = Some(epoch);

@@ -16,6 +16,7 @@ use metadata::records::FeatureRange;
 use metadata::{Image, Voter};
 use quorum::{Change, ChangeError, MemberId, Quorum, Replica, Status};
 use record::BrokerId;
+use record::planted::{self, Bug};
 
 use crate::request::{Answer, Refused, Ticket};
 use choice::{Candidate, Step};
@@ -131,7 +132,7 @@ impl MemberChanges {
         status.learners.first()?;
         let (voters, learners) = self.candidates(quorum, status, is_present);
         let named = quorum.named_voters().len().max(self.heir.map_or(0, |(_, voters)| voters));
-        choice::next(&voters, &learners, named)
+        choice::next(&voters, &learners, if planted::is(Bug::NamedVotersAreIgnored) { 0 } else { named })
     }
 
     /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
@@ -164,8 +165,8 @@ impl MemberChanges {
             let is_stopping = broker.is_some_and(|broker| broker.in_controlled_shutdown);
             Candidate {
                 member: member.clone(),
-                rack: broker.and_then(|broker| broker.rack.clone()),
-                is_present: is_present(member.into()),
+                rack: broker.and_then(|broker| broker.rack.clone()).filter(|_| !planted::is(Bug::RacksAreIgnored)),
+                is_present: is_present(member.into()) || planted::is(Bug::SilentMembersGetVotes),
                 is_fit: is_current && versions.max_supported_version > 0 && !is_stopping,
                 is_current,
                 is_named: quorum.named_voters().contains(&node) || self.heir.is_some_and(|(heir, _)| heir == node),

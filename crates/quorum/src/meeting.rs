@@ -14,6 +14,7 @@ use std::sync::Arc;
 use metadata::Voter;
 use raft::StateRole;
 use raft::eraftpb::MessageType;
+use record::planted::{self, Bug};
 
 use crate::error::StepError;
 use crate::member::{MemberId, is_same_place};
@@ -163,13 +164,16 @@ impl Quorum {
             StateRole::Leader => true,
             _ => voters().any(|voter| voter == id) && (has_vacated || are_all_here),
         };
-        if may_decide && self.presence.is_silent(id) {
+        if may_decide && self.presence.is_silent(id) || planted::is(Bug::CopiesAreTaken) {
             self.relocate(member);
             self.send_heartbeats();
         }
     }
 
     fn relocate(&mut self, member: &Voter) {
+        if planted::is(Bug::AddressesNeverChange) {
+            return;
+        }
         let id = MemberId::from(member);
         if let Some(endpoint) = member.endpoints.first() {
             tracing::info!(

@@ -10,6 +10,7 @@ mod tests;
 use metadata::Voter;
 use metadata::codec::{DecodeError, Reader, Writer};
 use record::Uuid;
+use record::planted::{self, Bug};
 
 use crate::member::{self, MemberId, is_same_place};
 use crate::status::{Replica, Standing, Status};
@@ -57,6 +58,9 @@ impl Roster {
 
     /// Returns what the node with this roster must conclude from `theirs`.
     pub fn judge(&self, theirs: &Roster) -> Verdict {
+        if planted::is(Bug::OwnVotersAreTrusted) || planted::is(Bug::CopiesAreTaken) {
+            return Verdict::Current;
+        }
         if theirs.own.node == self.own.node && theirs.first_directory == self.first_directory {
             return if self.is_copy_of(theirs) { Verdict::Copy } else { Verdict::Current };
         }

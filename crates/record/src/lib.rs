@@ -33,6 +33,7 @@ mod invalid;
 mod malformed;
 mod marker;
 mod open;
+pub mod planted;
 mod recompress;
 mod record;
 mod retain;

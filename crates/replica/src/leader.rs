@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
@@ -301,8 +302,7 @@ impl Leader {
         let needed = self.high_watermark.offset.max(self.epoch_start);
         let is_ready = |follower: &&Follower| {
             !self.term.isr.contains(&follower.id)
-                && follower.may_join()
-                && follower.is_copying()
+                && (follower.may_join() && follower.is_copying() || planted::is(Bug::SilentFollowersRejoin))
                 && follower.end.is_some_and(|end| end.offset >= needed)
         };
         self.followers.iter().filter(is_ready).min_by_key(|follower| follower.refusals).map(|follower| follower.id)

@@ -19,7 +19,9 @@ pub(crate) fn begin(world: &mut World, operation: Option<Operation>) -> Result<(
             let of = |node| Settings { voters: voters.clone(), id: Some(BrokerId(node)), ..Settings::default() };
             start_together(world, (1..=5).map(of).collect())
         }
-        _ if world.rng.below(2) == 0 => grow(world, &vec![None; size as usize]),
+        _ if operation == Some(Operation::RestoreFounder) || world.rng.below(2) == 0 => {
+            grow(world, &vec![None; size as usize])
+        }
         _ => start_together(world, vec![Settings { join: (1..=size).collect(), ..Settings::default() }; size as usize]),
     }
 }
@@ -57,4 +59,15 @@ fn start_together(world: &mut World, all: Vec<Settings>) -> Result<(), Violation
         world.kill(world.some_node());
     }
     Ok(())
+}
+
+/// Gives the first node of a grown cluster its first snapshot, in which it is the only voter, and starts it with `--join`.
+pub(crate) fn restore_founder(world: &mut World) -> Result<(), Violation> {
+    world.wait_up_to(3_000)?;
+    world.name_all();
+    world.stop(1)?;
+    world.restore_disk(1);
+    world.wait_up_to(4_000)?;
+    world.resume(1);
+    world.heal()
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use broker::simulated::LeaderAnswer;
 use controller::{Answer, Heartbeat, Refused};
-use metadata::decide::{AssignReplicasToDirs, DirAssignment, RegisterBroker};
+use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
 use metadata::{Image, Intent, Refusal, Reply, directory};
 use observer::{Action, End, Life, LifeAnswer, Registration, Timing};
 use record::BrokerId;
@@ -20,7 +20,7 @@ use crate::truth::Truth;
 
 /// The time after which a request without a response counts as lost.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The time between two reports of the log directories of replicas.
+/// The time between two reports of the log directories of replicas, and of the logs of partitions without a leader.
 const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A simulated broker: its registration, its copy of the metadata and its place in time.
@@ -47,6 +47,8 @@ struct Call {
 
 impl Broker {
     pub(crate) fn new(registration: RegisterBroker, timing: Timing, hosting: Hosting, now: Duration) -> Broker {
+        let continued_epoch = hosting.replicas.continued_epoch();
+        let registration = RegisterBroker { continued_epoch, ..registration };
         let life = Life::new(registration.id, registration.incarnation, hosting.previous_epoch(), timing, now);
         let (image, replicating) = (Arc::new(Image::new(registration.cluster_id)), Replicating::default());
         Broker { registration, life, image, hosting, replicating, is_behind: false, call: None, reports_at: now }
@@ -81,7 +83,8 @@ impl Broker {
         }
         if let Some(active) = active.filter(|_| may_judge && now >= self.reports_at) {
             self.reports_at = now + REPORT_INTERVAL;
-            out.extend(self.directory_report().map(|report| (active, Packet::Request(0, Request::Controller(report)))));
+            let reports = self.directory_report().into_iter().chain(self.log_report());
+            out.extend(reports.map(|report| (active, Packet::Request(0, Request::Controller(report)))));
         }
         if self.call.is_some_and(|call| now >= call.sent_at + PATIENCE) {
             self.call = None;
@@ -176,6 +179,13 @@ impl Broker {
         let broker_epoch = self.life.epoch().filter(|_| !assignments.is_empty())?;
         let report = AssignReplicasToDirs { broker, broker_epoch, assignments };
         Some(controller::Request::Change(Intent::AssignReplicasToDirs(report)))
+    }
+
+    /// Returns the description of the broker's logs of partitions without a leader, by which the controller elects one.
+    fn log_report(&self) -> Option<controller::Request> {
+        let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.hosting.replicas.leaderless_logs())?;
+        let report = RecoverPartitions { logs, starting: Vec::new() };
+        (!report.logs.is_empty()).then_some(controller::Request::Change(Intent::RecoverPartitions(report)))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {

@@ -40,7 +40,7 @@ pub(crate) struct Client {
     blocks: BTreeSet<i64>,
     /// The confirmed records without a key: their partitions, offsets and values.
     records: Vec<(PartitionKey, Offset, u64)>,
-    transactions: Transactions,
+    pub(crate) transactions: Transactions,
     /// The number of changes that controllers have confirmed.
     pub(crate) confirmed: u64,
     /// The number of records that brokers have confirmed.

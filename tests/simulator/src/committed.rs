@@ -46,6 +46,10 @@ impl Committed {
             if high_watermark == watched.compared && leads_in == watched.led_in || self.given_up.contains(key) {
                 continue;
             }
+            if leads_in.is_none() && is_compacted(&watched.topic) {
+                // A follower that has missed a compaction copies its log anew. Only replicas that nobody relies on may do so.
+                watched.compared = watched.compared.min(high_watermark);
+            }
             let batches = self.partitions.entry(*key).or_insert_with(|| Batches::of(&watched.topic));
             let before = batches.end;
             if leads_in.is_none() && watched.is_damaged(high_watermark) {
@@ -158,11 +162,18 @@ pub(crate) fn check_metadata(before: Option<&Image>, image: &Image) -> Result<()
     for topic in image.topics().iter().filter(|topic| !is_known(topic)) {
         for (index, partition) in topic.partitions() {
             let checked = check_partition(image, partition);
-            let shown = || format!("isr {:?}, elr {:?}, leader {:?}", partition.isr, partition.elr(), partition.leader);
-            checked.map_err(|text| Violation(format!("{}-{index}: {text}: {}", topic.name, shown())))?;
+            checked.map_err(|text| Violation(format!("{}-{index}: {text}: {}", topic.name, describe(partition))))?;
         }
     }
     Ok(())
+}
+
+/// Returns the replicas of a partition and their states in words.
+pub(crate) fn describe(partition: &Partition) -> String {
+    let ids = |brokers: &[BrokerId]| brokers.iter().map(|id| id.0).collect::<Vec<_>>();
+    let (replicas, isr, leader) = (ids(&partition.replicas), ids(&partition.isr), partition.leader.map(|id| id.0));
+    let (elr, last_known) = (ids(partition.elr()), ids(partition.last_known_elr()));
+    format!("replicas {replicas:?}, isr {isr:?}, elr {elr:?}, last known {last_known:?}, leader {leader:?}")
 }
 
 fn check_partition(image: &Image, partition: &Partition) -> Result<(), &'static str> {

@@ -15,15 +15,20 @@ use crate::truth::Violation;
 use crate::world::World;
 
 /// The duration of a storm of requests.
-const STORM: Duration = Duration::from_secs(6);
+const STORM: Duration = Duration::from_secs(8);
+/// The number of clients in a storm. Each has one request under way.
+const CLIENTS: usize = 8;
 
 /// Keeps the active controller busy. It must stay active, and fence nobody.
 pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
     let (active, before) = world.quorum().expect("a healthy cluster has an active controller");
+    // Each decision would be a sign of life for the other controllers.
+    world.has_requests = false;
     world.watch(STORM, |world| {
         let validation = CreateTopics { validate_only: true, ..creation(&world.rng, "storm", 1, 1) };
         let request = Request::Controller(ControllerRequest::Change(Intent::CreateTopics(validation)));
-        world.send(CLIENT, vec![(active, Packet::Request(0, request)); 4]);
+        let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controlling.backlog());
+        world.send(CLIENT, vec![(active, Packet::Request(0, request)); CLIENTS.saturating_sub(backlog)]);
         if world.quorum().is_none_or(|(_, status)| status.epoch != before.epoch) {
             return Err(format!("requests of clients have deposed the controller on node {active}"));
         }
@@ -42,9 +47,9 @@ pub(crate) fn lose_majority(world: &mut World) -> Result<(), Violation> {
     world.wait(Duration::from_secs(6))?;
     let (active, _) = world.quorum().expect("a healthy cluster has an active controller");
     world.note(&format!("node {active} loses its majority"));
-    for cuts_quorum in [true, false] {
+    for (cuts_quorum, seconds) in [(true, 7), (false, 4)] {
         world.filters.cuts_quorum = cuts_quorum;
-        world.watch(Duration::from_secs(3), |world| fences_nobody(world, Some(active)))?;
+        world.watch(Duration::from_secs(seconds), |world| fences_nobody(world, Some(active)))?;
     }
     Ok(())
 }
@@ -76,7 +81,8 @@ pub(crate) fn silence_followers(world: &mut World, spared: Node) -> Result<(), V
     Ok(())
 }
 
-/// Holds back the requests that take the followers on `node` into in-sync sets, until the node has lost its disk and is back.
+/// Holds back the requests that take the followers on `node` into in-sync sets, and lets them arrive twice: when the node is
+/// fenced, and when it is back with an older disk.
 pub(crate) fn delay_alterations(world: &mut World, node: Node) -> Result<(), Violation> {
     world.stop(node)?;
     world.wait(MAX_LAG * 2)?;
@@ -85,15 +91,41 @@ pub(crate) fn delay_alterations(world: &mut World, node: Node) -> Result<(), Vio
     world.until(|world| world.serves(node))?;
     world.wait(Duration::from_secs(1))?;
     world.switch_off(node);
-    world.replace_disk(node);
+    let id = world.machine(node).id.expect("the node has run");
+    world.until_fenced(id)?;
+    world.filters.held = Some(release_held(world));
+    world.wait(Duration::from_millis(100))?;
+    world.restore_disk(node);
     world.filters.silent_followers.insert(node);
     world.resume(node);
     world.until(|world| world.serves(node))?;
     world.wait(Duration::from_secs(1))?;
-    for (from, to, packet) in world.filters.held.take().unwrap_or_default() {
-        world.send(from, vec![(to, packet)]);
-    }
+    release_held(world);
     world.wait(Duration::from_secs(1))?;
     world.filters.silent_followers.clear();
+    Ok(())
+}
+
+/// Sends the requests that were held back, and returns them.
+fn release_held(world: &mut World) -> Vec<(Node, Node, Packet)> {
+    let held = world.filters.held.take().unwrap_or_default();
+    for (from, to, packet) in &held {
+        world.send(*from, vec![(*to, packet.clone())]);
+    }
+    held
+}
+
+/// Moves the logs of `node` to another directory while nothing is written, and no follower's fetch waits there. No follower may leave
+/// an in-sync set for that.
+pub(crate) fn move_logs(world: &mut World, node: Node) -> Result<(), Violation> {
+    world.has_requests = false;
+    world.until(|world| world.settled())?;
+    let followers: Vec<Node> = world.nodes().into_iter().filter(|other| *other != node).collect();
+    let thaw = world.now + Duration::from_millis(800);
+    followers.iter().for_each(|follower| world.machine(*follower).frozen_until = thaw);
+    world.wait(Duration::from_millis(700))?;
+    world.machine(node).process.iter_mut().for_each(|process| process.broker.hosting.move_logs());
+    world.watch(MAX_LAG * 2, |world| world.healthy())?;
+    world.has_requests = true;
     Ok(())
 }

@@ -21,6 +21,7 @@ pub(crate) enum Repair {
     /// The network is as fast and reliable as before.
     Weather,
     Disk(Node),
+    Firewall(Node),
     /// No further faults strike.
     All,
 }
@@ -66,6 +67,11 @@ impl World {
                 self.repair_after(pause, Repair::Weather);
                 "messages lost, late and doubled"
             }
+            82..89 if self.machines[&node].settings.is_some() => {
+                self.filters.refusing.insert(node);
+                self.repair_after(pause, Repair::Firewall(node));
+                "probes refused by a firewall"
+            }
             82..89 => {
                 self.machine(node).ahead_ms = self.rng.below(7_200_000) as i64 - 3_600_000;
                 "wall clock set"
@@ -99,6 +105,7 @@ impl World {
                 self.network = Network { cut: std::mem::take(&mut self.network.cut), ..Network::default() }
             }
             Repair::Disk(node) => self.machines.get_mut(&node).into_iter().for_each(|at| at.slowness = Duration::ZERO),
+            Repair::Firewall(node) => drop(self.filters.refusing.remove(&node)),
             Repair::All => self.repair_all(),
         }
     }
@@ -107,6 +114,7 @@ impl World {
     pub(crate) fn repair_all(&mut self) {
         self.has_faults = false;
         self.network = Network::default();
+        self.filters.refusing.clear();
         for machine in self.machines.values_mut() {
             (machine.slowness, machine.frozen_until) = (Duration::ZERO, self.now.min(machine.frozen_until));
         }

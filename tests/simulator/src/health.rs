@@ -7,6 +7,8 @@ use broker::simulated::PartitionKey;
 use metadata::{Image, Partition, Topic};
 use record::Offset;
 
+use crate::committed::describe;
+use crate::packet::Node;
 use crate::report::Report;
 use crate::truth::Violation;
 use crate::world::World;
@@ -20,17 +22,18 @@ impl World {
         };
         self.nodes().into_iter().try_for_each(|node| self.serves(node))?;
         for (key, topic, partition) in partitions(image).filter(|(key, _, of)| !self.is_damaged(image, *key, of)) {
-            let (replicas, isr, elr, leader) = (&partition.replicas, &partition.isr, partition.elr(), partition.leader);
-            if leader.is_none() || isr.len() != replicas.len() || partition.is_reassigning() {
-                let state = format!("replicas {replicas:?}, isr {isr:?}, elr {elr:?}, leader {leader:?}");
-                return Err(format!("{}-{} is not in sync: {state}", topic.name, key.1));
+            if partition.leader.is_none()
+                || partition.isr.len() != partition.replicas.len()
+                || partition.is_reassigning()
+            {
+                return Err(format!("{}-{} is not in sync: {}", topic.name, key.1, describe(partition)));
             }
         }
         Ok(())
     }
 
     /// Checks that the broker on `node` is in service.
-    pub(crate) fn serves(&self, node: crate::packet::Node) -> Result<(), String> {
+    pub(crate) fn serves(&self, node: Node) -> Result<(), String> {
         let machine = &self.machines[&node];
         let (Some(process), Some(image)) = (&machine.process, self.truth.newest()) else {
             return Err(format!("node {node} is {}", machine.describe(self.now)));

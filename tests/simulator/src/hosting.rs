@@ -81,7 +81,7 @@ impl Hosting {
         let stop = dir.last_use()?.stop;
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
-        let replicas = Replicas::new(id, disk.clone(), Clock::sim(clock.clone()), MAX_LAG);
+        let replicas = Replicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
         Ok(Hosting { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
     }
 
@@ -129,6 +129,18 @@ impl Hosting {
             truth.check_unwanted(self.id, topic, index)?;
             self.dir.disk().remove_dir_all(&log.mark_deleted()?)?;
         }
+        self.watch(image);
+        Ok(())
+    }
+
+    /// Moves the logs of the partitions that this broker leads to another log directory.
+    pub(crate) fn move_logs(&mut self) {
+        self.replicas.move_logs(topic_config);
+        self.watch(&self.replicas.image().clone());
+    }
+
+    /// Makes the watched partitions those that are open and have several replicas.
+    fn watch(&mut self, image: &Image) {
         let mut partitions = self.replicas.partitions();
         self.len = partitions.len();
         let of = |key: &PartitionKey| image.topic_by_id(key.0)?.partition(key.1);
@@ -140,7 +152,6 @@ impl Hosting {
             let new = || Watched { topic, partition, compared: Offset(0), led_in: None };
             self.watched.entry(key).or_insert_with(new);
         }
-        Ok(())
     }
 
     /// Returns the logs on the disk that belong to partitions of this node, and sets the others aside.

@@ -6,7 +6,7 @@ use broker::simulated::{Partition as Replica, PartitionKey};
 use metadata::Image;
 use record::BrokerId;
 
-use crate::committed::check_metadata;
+use crate::committed::{check_metadata, describe};
 use crate::packet::Node;
 use crate::process::Process;
 use crate::truth::Violation;
@@ -43,8 +43,10 @@ impl World {
             let (end, committed) = (replica.reader().end().offset, self.committed.end(key));
             if end < committed {
                 return Err(Violation(format!(
-                    "node {id} may lead {}-{}, but ends at {end} and lacks committed records up to {committed}",
-                    topic.name, key.1
+                    "node {id} may lead {}-{}, but ends at {end} and lacks committed records up to {committed}: {}",
+                    topic.name,
+                    key.1,
+                    describe(partition)
                 )));
             }
         }

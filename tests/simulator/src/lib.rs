@@ -1,9 +1,15 @@
-//! Simulates a cluster of three controllers and five brokers in virtual time. One seed decides everything that happens.
+//! Simulates clusters in virtual time. One seed decides everything that happens.
 //!
 //! The controllers, the observers, the lives of the brokers, the partitions with their logs, and the followers are the real ones;
-//! machines, disks, clocks and the network are simulated. For [`CHAOS`] processes are killed, lose power, stand still and stop in
+//! machines, disks, clocks and the network are simulated.
+//!
+//! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and stop in
 //! order; disks get slow and fail, and one controller loses its metadata; links break in one direction or both; messages are lost,
 //! late and doubled; and wall clocks jump. Then all faults end.
+//!
+//! In [`operate`], nodes found and join their cluster, and an operator carries out some [`Operation`]s. Transactions and compactions
+//! run meanwhile. After each operation the cluster must recover without help, and consumers must get the committed records from each
+//! replica.
 //!
 //! At every moment these promises must hold:
 //!
@@ -21,6 +27,7 @@
 //! * a broker that is then killed for good is fenced.
 //!
 //! [`Rule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must lead to a violation.
+//! So must each [`Bug`] that [`with`] plants in the product.
 
 #![forbid(unsafe_code)]
 
@@ -28,11 +35,13 @@ mod beginnings;
 mod broker;
 mod client;
 mod committed;
+mod controlling;
 mod disturbances;
 mod faults;
 mod founding;
 mod health;
 mod hosting;
+mod introducing;
 mod invariants;
 mod keyed;
 mod machine;
@@ -43,6 +52,7 @@ mod operations;
 mod operator;
 mod packet;
 mod planted;
+mod probing;
 mod process;
 mod replicating;
 mod report;
@@ -51,6 +61,7 @@ mod starting;
 mod stops;
 mod transactions;
 mod truth;
+mod unclean;
 mod verdict;
 mod world;
 
@@ -58,6 +69,7 @@ use std::time::Duration;
 
 pub use operation::Operation;
 pub use planted::{Rule, without};
+pub use record::planted::{Bug, with};
 pub use report::Report;
 pub use truth::Violation;
 

@@ -32,8 +32,6 @@ pub(crate) struct Machine {
     pub(crate) is_copy: bool,
     /// The number of the latest start, so that nothing that was meant for a process wakes its successor.
     pub(crate) boot: u64,
-    /// The number of turns of the process, of which every second one ticks the quorum.
-    pub(crate) turns: u64,
     /// The difference between the wall clock and the true time, in milliseconds.
     pub(crate) ahead_ms: i64,
     /// The time until which the process stands still.
@@ -67,7 +65,6 @@ impl Machine {
             is_off: false,
             is_copy: false,
             boot: 0,
-            turns: 0,
             ahead_ms: 0,
             frozen_until: Duration::ZERO,
             slowness: Duration::ZERO,

@@ -1,9 +1,9 @@
-//! The part of a running node in the membership of its cluster: it answers starting nodes, and tells the quorum its own address.
+//! The part of a running node in the membership of its cluster: it takes new nodes, and tells the quorum its own address.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{Admissions, JoinRequest, Membership as Place, NodeState};
+use broker::simulated::{Admissions, JoinRequest, Membership as Place};
 use controller::{Controller, Request as ControllerRequest};
 use metadata::Voter;
 use quorum::{Change, MemberId, Status};
@@ -42,27 +42,19 @@ impl Membership {
         Membership { cluster, admissions: Admissions::default(), forwarded, adding, announces_at: Duration::ZERO }
     }
 
-    /// Answers the request of a starting node, or passes it on to the active controller.
-    pub(crate) fn serve(&mut self, (from, id): (Node, u64), request: Request, own: &mut Member<'_>) {
-        let response = match (request, own.active) {
-            (Request::State, _) => Response::State(NodeState::Member { cluster: self.cluster, gives_ids: true }),
-            (Request::Join(request), _) if own.controller.is_active() => match self.admit((from, id), &request, own) {
-                Ok(()) => return,
-                Err(answer) => Response::Join(answer),
-            },
-            (_, _) if own.controller.is_active() => {
-                let status = own.controller.quorum().status();
-                Response::Members(Some(members(&status).map(|member| member.node).collect()))
-            }
-            (request, Some(active)) if own.controller.quorum().leader() != Some(own_id(own)) => {
+    /// Answers a node that asks to join, or passes its request on to the active controller.
+    pub(crate) fn serve(&mut self, (from, id): (Node, u64), request: JoinRequest, own: &mut Member<'_>) {
+        let answer = match own.active {
+            _ if own.controller.is_active() => self.admit((from, id), &request, own).err(),
+            Some(active) if own.controller.quorum().leader() != Some(own_id(own)) => {
                 let number = own.calls.next();
                 self.forwarded.insert(number, (from, id));
-                return own.out.push((active, Packet::Request(number, request)));
+                own.out.push((active, Packet::Request(number, Request::Join(request))));
+                None
             }
-            (Request::Join(_), _) => Response::Join(JoinAnswer::Later("no controller is active".to_owned())),
-            (_, _) => Response::Members(None),
+            _ => Some(JoinAnswer::Later("no controller is active".to_owned())),
         };
-        own.out.push((from, Packet::Response(id, response)));
+        own.out.extend(answer.map(|answer| (from, Packet::Response(id, Response::Join(answer)))));
     }
 
     fn admit(
@@ -104,7 +96,8 @@ impl Membership {
         self.announces_at = own.now + PAUSE;
         let (member, status) = (own.controller.quorum().member(), own.controller.quorum().status());
         let known = members(&status).find(|known| MemberId::from(*known) == MemberId::from(&member));
-        if let Some(known) = known.filter(|known| known.endpoints != member.endpoints && !own.controller.is_active()) {
+        let may_move = !status.standing.is_settled && !own.controller.is_active();
+        if let Some(known) = known.filter(|known| known.endpoints != member.endpoints && may_move) {
             let moved = Voter { kraft_versions: known.kraft_versions, ..member };
             own.out.push((active, change(own.calls.next(), Change::Update(moved))));
         }

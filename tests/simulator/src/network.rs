@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use host::Rng;
 
-use crate::packet::{CLIENT, Node, Packet, Request};
+use crate::packet::{CLIENT, Node, Packet, Request, Response};
 
 /// The state of all links between nodes.
 #[derive(Debug)]
@@ -50,6 +50,10 @@ impl Network {
 pub(crate) struct Filters {
     /// The nodes whose fetches of partitions are lost.
     pub(crate) silent_followers: BTreeSet<Node>,
+    /// The nodes whose probes a firewall refuses, although they run.
+    pub(crate) refusing: BTreeSet<Node>,
+    /// The nodes whose registrations are lost, so that only their controllers work.
+    pub(crate) unregistered: BTreeSet<Node>,
     /// `true` while all messages between the members of the quorum are lost.
     pub(crate) cuts_quorum: bool,
     /// `true` if requests to change in-sync sets arrive once more, seconds later.
@@ -62,11 +66,22 @@ pub(crate) struct Filters {
 const REPEAT_MS: u64 = 12_000;
 
 impl Filters {
+    /// Returns a message from `from` as it arrives.
+    pub(crate) fn rewrite(&self, from: Node, packet: Packet) -> Packet {
+        match packet {
+            Packet::Response(id, Response::Probe(_)) if self.refusing.contains(&from) => {
+                Packet::Response(id, Response::Probe(false))
+            }
+            packet => packet,
+        }
+    }
+
     /// Changes the times that the copies of a message need.
     pub(crate) fn apply(&mut self, rng: &Rng, (from, to): (Node, Node), packet: &Packet, delays: &mut Vec<Duration>) {
         match packet {
             Packet::Quorum(_) if self.cuts_quorum => delays.clear(),
             Packet::Request(_, Request::Replicate(_)) if self.silent_followers.contains(&from) => delays.clear(),
+            _ if packet.is_registration() && self.unregistered.contains(&from) => delays.clear(),
             _ if packet.is_alteration() => match &mut self.held {
                 Some(held) => {
                     held.push((from, to, packet.clone()));
@@ -76,5 +91,14 @@ impl Filters {
             },
             _ => {}
         }
+    }
+}
+
+/// Returns the answer of a machine without a process to a message; `None` if the sender can't tell that from a loss.
+pub(crate) fn refusal(packet: &Packet) -> Option<Packet> {
+    match packet {
+        Packet::Request(id, Request::State(_)) => Some(Packet::Response(*id, Response::Refused)),
+        Packet::Request(id, Request::Probe) => Some(Packet::Response(*id, Response::Probe(false))),
+        _ => None,
     }
 }

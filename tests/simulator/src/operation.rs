@@ -9,6 +9,8 @@ pub enum Operation {
     GrowOverRacks,
     /// Five nodes that name each other in `controller.quorum.voters` found the cluster.
     NameFiveVoters,
+    /// The cluster grows from one node, which then gets the snapshot of its disk from the time when it was alone.
+    RestoreFounder,
     /// A node joins, or one is drained, stopped and removed.
     JoinOrLeave,
     /// A node gets an empty disk.
@@ -25,6 +27,8 @@ pub enum Operation {
     AllDie,
     /// All processes are killed or all machines lose power, and one node returns much later than the others.
     AllDieAndOneIsLate,
+    /// The operator elects a replica that lacks committed records, while those that have them are away.
+    ElectUncleanly,
     /// A node is away for longer than `delete.retention.ms`.
     LongAbsence,
     /// A controller that has missed decisions continues alone (`ottla cluster recover`), and the other nodes return to it.
@@ -35,19 +39,21 @@ pub enum Operation {
     LoseMajority,
     /// The followers on all nodes but one reach the controllers, but not their leaders.
     SilenceFollowers,
-    /// Requests to change in-sync sets are held back while a follower loses its disk.
+    /// Requests to change in-sync sets are held back while a follower dies and gets an older disk.
     DelayAlterations,
+    /// The logs of a node move to another log directory while its followers are idle.
+    MoveLogs,
     /// Random faults strike.
     Faults,
 }
 
 impl Operation {
     /// The operations with which a cluster may begin.
-    pub const BEGINNINGS: [Operation; 3] =
-        [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters];
+    pub const BEGINNINGS: [Operation; 4] =
+        [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters, Operation::RestoreFounder];
 
     /// The operations on a cluster that runs.
-    pub const LATER: [Operation; 15] = [
+    pub const LATER: [Operation; 17] = [
         Operation::JoinOrLeave,
         Operation::ReplaceDisk,
         Operation::RestoreDisk,
@@ -56,12 +62,14 @@ impl Operation {
         Operation::MoveAll,
         Operation::AllDie,
         Operation::AllDieAndOneIsLate,
+        Operation::ElectUncleanly,
         Operation::LongAbsence,
         Operation::Recover,
         Operation::Storm,
         Operation::LoseMajority,
         Operation::SilenceFollowers,
         Operation::DelayAlterations,
+        Operation::MoveLogs,
         Operation::Faults,
     ];
 

@@ -19,7 +19,7 @@ use crate::packet::Node;
 use crate::report::Report;
 use crate::truth::Violation;
 use crate::world::World;
-use crate::{beginnings, disturbances};
+use crate::{beginnings, disturbances, unclean};
 
 /// The number of operations in the life of one cluster, after its beginning.
 const OPERATIONS: usize = 3;
@@ -38,13 +38,16 @@ pub(crate) fn simulate(seed: u64, only: Option<Operation>) -> Result<Report, Vio
 fn judge(world: &mut World, only: Option<Operation>) -> Result<(), Violation> {
     let beginning = match only {
         Some(only) => Some(only).filter(|only| Operation::BEGINNINGS.contains(only)),
-        None => Operation::BEGINNINGS.get(world.rng.below(8) as usize).copied(),
+        None => Operation::BEGINNINGS.get(world.rng.below(10) as usize).copied(),
     };
     beginning.into_iter().for_each(|beginning| world.report.count(format!("{beginning:?}")));
     world.filters.repeats_alterations = true;
     beginnings::begin(world, beginning)?;
     world.heal()?;
     world.create_topics()?;
+    if beginning == Some(Operation::RestoreFounder) {
+        beginnings::restore_founder(world)?;
+    }
     for _ in 0..if only.is_some() && only == beginning { 0 } else { OPERATIONS } {
         world.name_all();
         world.wait_up_to(1_000)?;
@@ -107,14 +110,15 @@ fn carry_out(world: &mut World, operation: Operation) -> Result<(), Violation> {
             world.resume(node);
             Ok(())
         }
+        Operation::ElectUncleanly => unclean::elect(world),
         Operation::Recover => recover(world),
         Operation::Storm => disturbances::storm(world),
         Operation::LoseMajority => disturbances::lose_majority(world),
         Operation::SilenceFollowers => disturbances::silence_followers(world, node),
         Operation::DelayAlterations => disturbances::delay_alterations(world, node),
-        Operation::Faults | Operation::GrowBesideDeadNode | Operation::GrowOverRacks | Operation::NameFiveVoters => {
-            Ok(())
-        }
+        Operation::MoveLogs => disturbances::move_logs(world, node),
+        Operation::Faults => Ok(()),
+        beginning => unreachable!("{beginning:?} is no operation on a cluster that runs"),
     }
 }
 
@@ -132,7 +136,11 @@ fn join_or_leave(world: &mut World, node: Node) -> Result<(), Violation> {
     if world.rng.below(2) == 0 {
         world.drain(id)?;
     }
+    let has_faults = world.has_faults;
     world.stop(node)?;
+    if has_faults {
+        unclean::go_on_without(world, id)?;
+    }
     world.remove(id)
 }
 
@@ -211,7 +219,7 @@ fn recover(world: &mut World) -> Result<(), Violation> {
     let survivor = address_of(&any(&world.rng, status.voters.iter()).expect("a quorum has voters").member);
     world.stop(survivor)?;
     let others = world.nodes();
-    for node in &others {
+    for node in others.iter().cycle().take(others.len() * (1 + world.rng.below(3) as usize)) {
         world.wait_up_to(2_000)?;
         world.stop(*node)?;
         world.resume(*node);

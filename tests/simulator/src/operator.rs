@@ -65,7 +65,10 @@ impl World {
     }
 
     /// Sends the requests that `next` returns to the active controller, until it returns none.
-    fn insist(&mut self, next: impl Fn(&World, &Status) -> Option<ControllerRequest>) -> Result<(), Violation> {
+    pub(crate) fn insist(
+        &mut self,
+        next: impl Fn(&World, &Status) -> Option<ControllerRequest>,
+    ) -> Result<(), Violation> {
         self.until(|world| {
             let (active, status) = world.quorum().ok_or("no controller is active")?;
             let Some(request) = next(world, &status) else { return Ok(()) };
@@ -211,12 +214,17 @@ impl World {
         })
     }
 
-    /// Removes the stopped node with the broker `id` from the cluster, as `ottla cluster remove` does.
-    pub(crate) fn remove(&mut self, id: BrokerId) -> Result<(), Violation> {
+    /// Waits until the stopped broker `id` is fenced.
+    pub(crate) fn until_fenced(&mut self, id: BrokerId) -> Result<(), Violation> {
         self.until(|world| match world.truth.newest().and_then(|image| image.broker(id)) {
             Some(broker) if !broker.fenced => Err(format!("the stopped broker {id} is not fenced")),
             _ => Ok(()),
-        })?;
+        })
+    }
+
+    /// Removes the stopped node with the broker `id` from the cluster, as `ottla cluster remove` does.
+    pub(crate) fn remove(&mut self, id: BrokerId) -> Result<(), Violation> {
+        self.until_fenced(id)?;
         // The broker may have got new partitions before it was fenced.
         while self.truth.newest().is_some_and(|image| image.broker(id).is_some()) {
             self.drain(id)?;
@@ -238,6 +246,12 @@ impl World {
             false => world.healthy().and_then(|()| world.has_its_voters()),
         };
         self.until(|world| is_whole(world))?;
+        self.has_requests = true;
+        self.client.transactions.repeat_markers(&self.committed.given_up);
+        self.until(|world| match world.client.transactions.is_repeating() {
+            true => Err("a partition takes no markers".to_owned()),
+            false => Ok(()),
+        })?;
         self.has_requests = false;
         self.wait(LOOK)?;
         self.until(|world| is_whole(world).and_then(|()| world.settled()))?;

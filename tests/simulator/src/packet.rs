@@ -6,7 +6,8 @@ use broker::simulated::{JoinRequest, LeaderAnswer, Membership, NodeState, Partit
 use controller::Refused;
 use metadata::{Intent, LogEnd};
 use observer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer};
-use record::{BrokerId, Offset};
+use quorum::Roster;
+use record::{Offset, Uuid};
 use wire::messages::fetch::FetchRequest;
 
 use crate::keyed::Keyed;
@@ -38,6 +39,16 @@ impl Packet {
         )
     }
 
+    /// Returns whether the message is a probe or a good answer to one, after which a process has nothing more to do.
+    pub(crate) fn is_routine(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Probe) | Packet::Response(_, Response::Probe(true)))
+    }
+
+    /// Returns whether the message asks a controller to register a broker.
+    pub(crate) fn is_registration(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::RegisterBroker(_)))))
+    }
+
     /// Returns whether the message asks a controller to change in-sync sets.
     pub(crate) fn is_alteration(&self) -> bool {
         matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::AlterPartitions(_)))))
@@ -52,10 +63,9 @@ pub(crate) enum Request {
     Produce(NewRecord),
     /// A fetch of a follower.
     Replicate(FetchRequest<'static>),
-    /// The question of a starting node for the state of another one.
-    State,
-    /// The question of a starting node for the members of the quorum.
-    Members,
+    /// The question for the state of a node. A running node sends its greeting with it.
+    State(Option<Greeting>),
+    Probe,
     Join(JoinRequest),
 }
 
@@ -83,12 +93,20 @@ pub(crate) enum Response {
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
     Replicate(LeaderAnswer),
-    State(NodeState),
-    /// The nodes in the quorum; `None` without an active controller.
-    Members(Option<Vec<BrokerId>>),
+    /// The state of a node, with its greeting if it has a cluster.
+    State(NodeState, Option<Greeting>),
+    /// The answer to a probe: `true` from a process, `false` if the machine refuses the connection.
+    Probe(bool),
     Join(JoinAnswer),
     /// The answer of a machine on which no process listens.
     Refused,
+}
+
+/// The knowledge of a running node about the members of its cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Greeting {
+    pub(crate) cluster: Uuid,
+    pub(crate) roster: Box<Roster>,
 }
 
 /// The answer to a node that asks to join a cluster.

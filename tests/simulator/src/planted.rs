@@ -2,9 +2,6 @@
 
 use std::cell::Cell;
 
-use metadata::Image;
-use metadata::decide::AlterPartitions;
-
 /// A rule that nodes follow. Each one is needed: without it, some seed ends with a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
@@ -34,17 +31,13 @@ pub enum Rule {
     EpochsDecideTruncation,
     /// A fetch counts only in the leader epoch that the follower knows (KIP-320).
     FetchesBelongToOneEpoch,
-    /// The controller refuses a change of an in-sync set from an earlier leader epoch, or from a broker that doesn't lead.
-    OnlyThePresentLeaderAlters,
-    /// The controller refuses a change of an in-sync set that is based on an earlier state of the partition.
-    AlterationsNameThePresentState,
-    /// The controller takes no broker into an in-sync set that has registered again since it fetched (KIP-903).
-    RestartedBrokersDoNotJoin,
+    /// The clock of the quorum ticks however many requests wait.
+    TicksWaitForNoRequest,
 }
 
 impl Rule {
     /// All rules, in the order in which they are described.
-    pub const ALL: [Rule; 16] = [
+    pub const ALL: [Rule; 14] = [
         Rule::PromisesAreOnDisk,
         Rule::AnswersFollowTheCommit,
         Rule::OnlyTheActiveControllerServesTheLog,
@@ -58,9 +51,7 @@ impl Rule {
         Rule::CrashedReplicasAreNotEligible,
         Rule::EpochsDecideTruncation,
         Rule::FetchesBelongToOneEpoch,
-        Rule::OnlyThePresentLeaderAlters,
-        Rule::AlterationsNameThePresentState,
-        Rule::RestartedBrokersDoNotJoin,
+        Rule::TicksWaitForNoRequest,
     ];
 }
 
@@ -78,24 +69,4 @@ pub fn without<T>(rule: Rule, simulation: impl FnOnce() -> T) -> T {
     let outcome = simulation();
     BROKEN.set(None);
     outcome
-}
-
-/// Gives a request to change in-sync sets the values that the controller expects, where the rule that compares them is broken.
-pub(crate) fn pass_checks(request: &mut AlterPartitions, image: &Image) {
-    for wanted in &mut request.partitions {
-        let Some(present) = image.topic_by_id(wanted.topic_id).and_then(|topic| topic.partition(wanted.index)) else {
-            continue;
-        };
-        match BROKEN.get() {
-            Some(Rule::OnlyThePresentLeaderAlters) if wanted.leader_epoch < present.leader_epoch => {
-                let Some(leader) = present.leader.and_then(|leader| image.broker(leader)) else { continue };
-                (request.broker, request.broker_epoch) = (leader.id, leader.epoch);
-                // A new leader epoch has a new partition epoch, too.
-                (wanted.leader_epoch, wanted.partition_epoch) = (present.leader_epoch, present.partition_epoch);
-            }
-            Some(Rule::AlterationsNameThePresentState) => wanted.partition_epoch = present.partition_epoch,
-            Some(Rule::RestartedBrokersDoNotJoin) => wanted.isr.iter_mut().for_each(|(_, epoch)| *epoch = -1),
-            _ => {}
-        }
-    }
 }

@@ -1,12 +1,11 @@
 //! The process of one node: a broker, and beside it a controller or an observer of the controllers.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
 
 use broker::simulated::StartedNode;
-use controller::{Answer, Controller, Now, Options, Request as ControllerRequest, Ticket, UpkeepOptions};
+use controller::{Answer, Controller, Now, Options, Request as ControllerRequest, UpkeepOptions};
 use host::{Disk, Rng, SimDisk};
 use metadata::decide::ReplicaDefaults;
 use metadata::{Intent, Refusal};
@@ -15,11 +14,14 @@ use quorum::{Change, MemberId, Message, Quorum, Replica, Start};
 use record::{BrokerId, Offset, Uuid};
 
 use crate::broker::Broker;
+use crate::controlling::{self, Controlling};
 use crate::founding;
 use crate::hosting::{Hosting, MIN_IN_SYNC};
+use crate::introducing::Introducer;
 use crate::membership::{Member, Membership, address_of};
 use crate::packet::{Node, Outbox, Packet, Request, Response, address};
 use crate::planted::{self, Rule};
+use crate::probing::Probes;
 use crate::serve;
 use crate::truth::{Truth, Violation};
 
@@ -38,7 +40,7 @@ const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) enum Exit {
     /// The process was asked to stop.
     Stopped,
-    /// The disk has failed.
+    /// The process has failed, and its service manager starts it again.
     Crashed(String),
     /// The cluster doesn't take the node.
     Refused(String),
@@ -96,9 +98,10 @@ pub(crate) struct Process {
     pub(crate) broker: Broker,
     /// The part of the node in founding and joining; `None` in a cluster that was founded before the simulation.
     membership: Option<Membership>,
+    introducer: Option<Introducer>,
+    pub(crate) controlling: Controlling,
+    probes: Probes,
     calls: Calls,
-    /// The senders of the requests that the controller decides on, with the numbers of their requests.
-    asked: BTreeMap<Ticket, (Node, u64)>,
     parked: Vec<Parked>,
     /// The end of the readable log that was compared with the others.
     compared: Offset,
@@ -144,11 +147,12 @@ impl Process {
         boot: u64,
         now: Now,
     ) -> Result<Process, Exit> {
-        let StartedNode { controller, registration, timing } = parts;
+        let StartedNode { controller, registration, timing, origin } = parts;
         let hosting = Hosting::open(registration.id, &Disk::sim(disk.clone()), founding::DATA, now.monotonic)?;
         let membership = Some(Membership::new(registration.cluster_id));
+        let introducer = Some(Introducer::new(registration.cluster_id, origin));
         let broker = Broker::new(registration, timing, hosting, now.monotonic);
-        Ok(Process { membership, ..Process::new(node, Some(controller), broker, boot, now) })
+        Ok(Process { membership, introducer, ..Process::new(node, Some(controller), broker, boot, now) })
     }
 
     fn new(node: Node, controller: Option<Controller>, mut broker: Broker, boot: u64, now: Now) -> Process {
@@ -162,7 +166,9 @@ impl Process {
             membership: None,
             broker,
             calls: Calls(boot << 32),
-            asked: BTreeMap::new(),
+            introducer: None,
+            controlling: Controlling::default(),
+            probes: Probes::default(),
             parked: Vec::new(),
             compared: Offset(0),
             joins_at: now.monotonic,
@@ -188,23 +194,9 @@ impl Process {
         format!("{broker}, epoch {} led by {leader}, voters {voters}, learners {learners}", status.epoch)
     }
 
-    /// Advances the clock of the quorum by 100 ms.
-    pub(crate) fn tick(&mut self, rng: &Rng) {
-        if let Some(controller) = &mut self.controller {
-            controller.quorum_mut().set_election_timeout(10 + rng.below(10) as usize);
-            controller.tick();
-        }
-    }
-
-    /// Tells the quorum whether the network took a message. A real connection reports this, too.
+    /// Tells the quorum whether the network took a message.
     pub(crate) fn report(&mut self, message: &Message, is_sent: bool) {
-        let Some(controller) = &mut self.controller else { return };
-        let to = message.to().into();
-        if message.is_snapshot() {
-            controller.quorum_mut().report_snapshot(to, is_sent);
-        } else if !is_sent {
-            controller.quorum_mut().report_unreachable(to);
-        }
+        self.controller.iter_mut().for_each(|controller| controlling::report(controller, message, is_sent));
     }
 
     /// Takes a message from the network.
@@ -223,15 +215,10 @@ impl Process {
             return Ok(());
         }
         match packet {
-            Packet::Request(id, request @ (Request::State | Request::Members | Request::Join(_))) => {
+            Packet::Request(id, Request::Join(request)) => {
                 self.as_member(now.monotonic, out, |membership, own| membership.serve((from, id), request, own));
             }
-            Packet::Quorum(message) => {
-                if let (Some(controller), Ok(message)) = (&mut self.controller, Message::decode(&message.encode())) {
-                    // A message for an earlier member is refused.
-                    let _ = controller.quorum_mut().step(message);
-                }
-            }
+            Packet::Request(id, Request::Probe) => out.push((from, Packet::Response(id, Response::Probe(true)))),
             Packet::Request(id, Request::Fetch(position)) => {
                 self.parked.push(Parked { from, id, position, until: now.monotonic + LONG_POLL });
             }
@@ -246,7 +233,31 @@ impl Process {
                     self.observed(&fetched.answer(), now.monotonic, truth)?;
                 }
             }
-            Packet::Response(..) => {}
+            packet => self.receive_as_member(from, packet, now, out)?,
+        }
+        Ok(())
+    }
+
+    /// Takes a message between the members of the quorum.
+    fn receive_as_member(&mut self, from: Node, packet: Packet, now: Now, out: &mut Outbox) -> Result<(), Exit> {
+        let Some(controller) = &mut self.controller else { return Ok(()) };
+        match (packet, &mut self.introducer) {
+            (Packet::Quorum(_), Some(introducer)) if !introducer.admits(from, out) => {}
+            (Packet::Quorum(message), _) => {
+                // A message for an earlier member is refused.
+                let _ = Message::decode(&message.encode()).map(|message| controller.receive(message, now));
+            }
+            (Packet::Response(_, Response::Probe(runs)), _) => self.probes.answered(controller, from, runs, now),
+            (Packet::Request(id, Request::State(greeting)), Some(introducer)) => {
+                introducer.serve(controller, (from, id), greeting, out)?;
+            }
+            (Packet::Response(_, Response::State(_, greeting)), Some(introducer)) => {
+                introducer.answered(controller, from, greeting, out)?;
+            }
+            (Packet::Response(_, Response::Refused), Some(introducer)) => {
+                introducer.answered(controller, from, None, out)?;
+            }
+            _ => {}
         }
         Ok(())
     }
@@ -260,21 +271,16 @@ impl Process {
 
     fn decide(&mut self, from: Node, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
         let Some(controller) = &mut self.controller else { return };
-        match &mut request {
-            ControllerRequest::Change(Intent::RegisterBroker(broker)) if broker.id == self.broker.id() => {
-                if from != self.node {
-                    let refusal = Refusal::DuplicateBrokerRegistration(broker.id);
-                    return out.push((from, Packet::Response(id, Response::Controller(Err(refusal.into())))));
-                }
-                // The lock on the data directory proves it.
-                broker.previous_is_gone = true;
+        if let ControllerRequest::Change(Intent::RegisterBroker(broker)) = &mut request
+            && broker.id == self.broker.id()
+        {
+            if from != self.node {
+                let refusal = Refusal::DuplicateBrokerRegistration(broker.id);
+                return out.push((from, Packet::Response(id, Response::Controller(Err(refusal.into())))));
             }
-            ControllerRequest::Change(Intent::AlterPartitions(alterations)) => {
-                planted::pass_checks(alterations, &controller.quorum().image());
-            }
-            _ => {}
+            // The lock on the data directory proves it.
+            broker.previous_is_gone = true;
         }
-        let ticket = Ticket(self.calls.next());
         if let ControllerRequest::Change(intent) = &request
             && planted::is_broken(Rule::AnswersFollowTheCommit)
             && controller.is_active()
@@ -282,14 +288,13 @@ impl Process {
         {
             out.push((from, Packet::Response(id, Response::Controller(Ok(Answer::Change(decision.reply))))));
         }
-        self.asked.insert(ticket, (from, id));
-        controller.request(ticket, request);
+        self.controlling.request(controller, (from, id), request);
     }
 
     /// Does everything that is due, and collects the messages to send.
-    pub(crate) fn work(&mut self, now: Now, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+    pub(crate) fn work(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
         self.broker.hosting.set_time(now.monotonic);
-        self.control(now, truth, out)?;
+        self.control(now, rng, truth, out)?;
         match self.membership {
             Some(_) => self.as_member(now.monotonic, out, Membership::announce),
             None => self.join(now.monotonic, out),
@@ -320,18 +325,19 @@ impl Process {
         }
     }
 
-    fn control(&mut self, now: Now, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+    fn control(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
         let Some(controller) = &mut self.controller else { return Ok(()) };
-        let now = match planted::is_broken(Rule::SilentBrokersAreFenced) {
-            true => Now { monotonic: Duration::ZERO, ..now },
-            false => now,
-        };
-        let effects = controller.work(now)?;
+        self.probes.work(controller, now, &mut self.calls, out);
+        if let Some(introducer) = &mut self.introducer {
+            introducer.work(controller, now.monotonic, &mut self.calls, out);
+        }
+        let effects = self.controlling.work(controller, (now, rng), out)?;
         truth.check_active(self.node, controller)?;
-        out.extend(effects.messages.into_iter().map(|message| (address_of(message.to()), Packet::Quorum(message))));
-        for (ticket, answer) in effects.answers {
-            let (from, id) = self.asked.remove(&ticket).expect("each ticket is answered once");
-            out.push((from, Packet::Response(id, Response::Controller(answer))));
+        for message in effects.messages {
+            match &mut self.introducer {
+                Some(introducer) => introducer.send(controller, message, &mut self.calls, out),
+                None => out.push((address_of(message.to()), Packet::Quorum(message))),
+            }
         }
         if let Some(image) = effects.image {
             truth.check_image(self.node, &image)?;

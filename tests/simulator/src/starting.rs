@@ -1,13 +1,14 @@
-//! A process that looks for its cluster. It asks the questions of `start/beginning.rs` over the simulated network, and leaves all
-//! decisions to the real code.
+//! A process that looks for its cluster. It asks the questions of `start/beginning.rs` and `start/rejoining.rs` over the simulated
+//! network, and leaves all decisions to the real code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{Membership, NO_ANSWER, NodeState, StartingNode, Step};
+use broker::simulated::{Membership, NO_ANSWER, NodeState, Place, StartingNode, Step};
+use quorum::Roster;
 use record::Uuid;
 
-use crate::packet::{JoinAnswer, Node, Outbox, Packet, Request, Response};
+use crate::packet::{JoinAnswer, Node, Outbox, Packet, Request, Response, port};
 use crate::process::{Calls, Exit};
 
 /// The longest time that a node without a cluster waits for each answer.
@@ -19,11 +20,16 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// A process that has no cluster yet.
 pub(crate) struct Starter {
+    address: Node,
     pub(crate) node: StartingNode,
     stage: Stage,
     calls: Calls,
-    /// The requests without a response, each with the index of its receiver among the named nodes.
-    open: BTreeMap<u64, usize>,
+    started_at: Duration,
+    /// The requests without a response, each with its receiver.
+    open: BTreeMap<u64, Node>,
+    /// The addresses that were asked in this round, and the rosters of those that belong to the node's cluster.
+    asked: BTreeSet<Node>,
+    rosters: Vec<(u16, Roster)>,
     /// The end of the wait for responses, or of the pause.
     until: Duration,
     /// The directory of the node that this one expects to found the cluster.
@@ -35,20 +41,29 @@ pub(crate) struct Starter {
 #[derive(Clone, Copy, Debug)]
 enum Stage {
     Pausing,
-    /// The node asks the named nodes for their states.
+    /// The node asks other nodes for their states.
     Asking,
-    /// The node asks whether the quorum still knows it.
-    Returning(Membership),
-    /// The node asks the cluster with this id to take it.
-    Joining(Uuid),
+    /// The node asks the cluster to take it.
+    Joining,
     /// The node has its place; `None` as the founder.
     Done(Option<Membership>),
 }
 
 impl Starter {
-    pub(crate) fn new(node: StartingNode, boot: u64) -> Starter {
-        let (calls, open, until) = (Calls::of_starter(boot), BTreeMap::new(), Duration::ZERO);
-        Starter { node, stage: Stage::Pausing, calls, open, until, founder: None, reason: String::new() }
+    pub(crate) fn new(address: Node, node: StartingNode, boot: u64, now: Duration) -> Starter {
+        Starter {
+            address,
+            node,
+            stage: Stage::Pausing,
+            calls: Calls::of_starter(boot),
+            started_at: now,
+            open: BTreeMap::new(),
+            asked: BTreeSet::new(),
+            rosters: Vec::new(),
+            until: now,
+            founder: None,
+            reason: String::new(),
+        }
     }
 
     /// Returns the place of the node once it has one: its membership, or `None` for a founder.
@@ -59,34 +74,34 @@ impl Starter {
         }
     }
 
-    /// Takes a message from the network.
-    pub(crate) fn receive(&mut self, from: Node, packet: Packet, now: Duration, out: &mut Outbox) -> Result<(), Exit> {
+    /// Takes a message from the network. Only a node with an empty directory answers others.
+    pub(crate) fn receive(&mut self, from: Node, packet: Packet, out: &mut Outbox) -> Result<(), Exit> {
         match packet {
-            Packet::Request(id, Request::State) if self.node.facts().stored.is_none() => {
-                out.push((from, Packet::Response(id, Response::State(self.node.state(self.founder)))));
+            Packet::Request(id, Request::State(_)) if self.node.cluster().is_none() => {
+                out.push((from, Packet::Response(id, Response::State(self.node.state(self.founder), None))));
             }
-            Packet::Response(id, response) => {
-                if let Some(at) = self.open.remove(&id) {
-                    self.answered(at, response, now, out)?;
-                }
-            }
-            Packet::Request(..) | Packet::Quorum(_) => {}
+            Packet::Response(id, response) if self.open.remove(&id).is_some() => self.answered(from, response, out)?,
+            _ => {}
         }
         Ok(())
     }
 
-    fn answered(&mut self, at: usize, response: Response, now: Duration, out: &mut Outbox) -> Result<(), Exit> {
+    fn answered(&mut self, from: Node, response: Response, out: &mut Outbox) -> Result<(), Exit> {
         match (self.stage, response) {
-            (Stage::Asking, Response::State(state)) => self.node.facts().named[at].state = state,
-            (Stage::Asking, _) => self.node.facts().named[at].state = unreachable("nobody listens there"),
-            (Stage::Returning(own), Response::Members(Some(members))) if !members.contains(&own.node) => {
-                self.node.begin_anew(own.node)?;
-                self.join(own.cluster, now, out);
+            (Stage::Asking, Response::State(state, greeting)) => {
+                self.node.note(port(from), state);
+                if let Some(theirs) = greeting.filter(|theirs| Some(theirs.cluster) == self.node.cluster()) {
+                    self.ask(self.node.told_by(&theirs.roster), &Request::State(None), out);
+                    self.rosters.push((port(from), *theirs.roster));
+                }
             }
-            (Stage::Returning(own), Response::Members(Some(_))) => self.stage = Stage::Done(Some(own)),
-            (Stage::Joining(_), Response::Join(JoinAnswer::Taken(own))) => self.stage = Stage::Done(Some(own)),
-            (Stage::Joining(_), Response::Join(JoinAnswer::Later(reason))) => self.reason = reason,
-            (Stage::Joining(_), Response::Join(JoinAnswer::Never(reason))) => return Err(Exit::Refused(reason)),
+            (Stage::Asking, _) => self.node.note(port(from), NodeState::Unreachable("nobody listens there".to_owned())),
+            (Stage::Joining, Response::Join(JoinAnswer::Taken(own))) => {
+                self.node.taken()?;
+                self.stage = Stage::Done(Some(own));
+            }
+            (Stage::Joining, Response::Join(JoinAnswer::Later(reason))) => self.reason = reason,
+            (Stage::Joining, Response::Join(JoinAnswer::Never(reason))) => return Err(Exit::Refused(reason)),
             _ => {}
         }
         Ok(())
@@ -101,20 +116,16 @@ impl Starter {
         let silent = std::mem::take(&mut self.open);
         match self.stage {
             Stage::Pausing => {
-                let patience = if self.node.facts().stored.is_some() { PATIENCE_OF_MEMBER } else { PATIENCE };
-                self.stage = Stage::Asking;
-                self.ask(|state| *state != NodeState::Itself, &Request::State, now + patience, out);
+                let patience = if self.node.is_in_a_hurry() { PATIENCE_OF_MEMBER } else { PATIENCE };
+                self.rosters.clear();
+                self.begin(Stage::Asking, now + patience);
+                self.ask(self.node.worth_asking(), &Request::State(None), out);
             }
             Stage::Asking => {
-                silent.values().for_each(|at| self.node.facts().named[*at].state = unreachable(NO_ANSWER));
+                silent.values().for_each(|node| self.node.note(port(*node), NodeState::Unreachable(NO_ANSWER.into())));
                 self.decide(now, out)?;
             }
-            Stage::Returning(own) => self.stage = Stage::Done(Some(own)),
-            Stage::Joining(cluster) if self.node.facts().stored.is_some() && now >= self.until => {
-                self.join(cluster, now, out);
-            }
-            Stage::Joining(_) if self.node.facts().stored.is_some() => {}
-            Stage::Joining(_) => (self.stage, self.until) = (Stage::Pausing, now + PAUSE),
+            Stage::Joining => self.begin(Stage::Pausing, now + PAUSE),
             Stage::Done(_) => {}
         }
         Ok(())
@@ -123,42 +134,45 @@ impl Starter {
     fn decide(&mut self, now: Duration, out: &mut Outbox) -> Result<(), Exit> {
         match self.node.decide()? {
             Step::Found => self.stage = Stage::Done(None),
-            Step::Continue(own) => {
-                self.stage = Stage::Returning(own);
-                self.ask(is_member, &Request::Members, now + PATIENCE_OF_MEMBER, out);
+            Step::Continue(own) => match self.node.find_place(&self.rosters, now - self.started_at)? {
+                Place::Same => self.stage = Stage::Done(Some(own)),
+                Place::New(through) => self.join(own.cluster, through, now, out),
+                Place::Unknown => {
+                    "the node waits for its cluster".clone_into(&mut self.reason);
+                    self.begin(Stage::Pausing, now + PAUSE);
+                }
+                Place::Taken(by) => return Err(Exit::Refused(format!("the node is a copy of node {by}"))),
+            },
+            Step::Join { cluster, through } => {
+                let ports = through.iter().filter_map(|address| address.rsplit_once(':')?.1.parse().ok());
+                self.join(cluster, ports.collect(), now, out);
             }
-            Step::Join { cluster, .. } => self.join(cluster, now, out),
             Step::Wait { reason, founder } => {
                 (self.reason, self.founder) = (reason, founder);
-                (self.stage, self.until) = (Stage::Pausing, now + PAUSE);
+                self.begin(Stage::Pausing, now + PAUSE);
             }
         }
         Ok(())
     }
 
-    fn join(&mut self, cluster: Uuid, now: Duration, out: &mut Outbox) {
-        self.stage = Stage::Joining(cluster);
-        self.open.clear();
-        let request = Request::Join(self.node.join_request(cluster));
-        self.ask(is_member, &request, now + PATIENCE, out);
+    fn join(&mut self, cluster: Uuid, mut through: Vec<u16>, now: Duration, out: &mut Outbox) {
+        self.begin(Stage::Joining, now + PATIENCE);
+        // Each attempt goes to one member, so that none that is cut off keeps the node out.
+        let member = through.swap_remove((now.as_secs() % through.len() as u64) as usize);
+        self.ask(vec![member], &Request::Join(self.node.join_request(cluster)), out);
     }
 
-    /// Sends `request` to the named nodes whose state is `wanted`.
-    fn ask(&mut self, wanted: fn(&NodeState) -> bool, request: &Request, until: Duration, out: &mut Outbox) {
-        self.until = until;
-        for (at, named) in self.node.facts().named.iter().enumerate().filter(|(_, named)| wanted(&named.state)) {
-            let port = named.address.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+    fn begin(&mut self, stage: Stage, until: Duration) {
+        (self.stage, self.until) = (stage, until);
+        self.asked.clear();
+    }
+
+    /// Sends `request` to those of `ports` that have not got it yet.
+    fn ask(&mut self, ports: Vec<u16>, request: &Request, out: &mut Outbox) {
+        for node in ports.into_iter().map(Node::from).filter(|node| *node != self.address && self.asked.insert(*node)) {
             let id = self.calls.next();
-            self.open.insert(id, at);
-            out.push((port.expect("addresses have ports"), Packet::Request(id, request.clone())));
+            self.open.insert(id, node);
+            out.push((node, Packet::Request(id, request.clone())));
         }
     }
-}
-
-fn is_member(state: &NodeState) -> bool {
-    matches!(state, NodeState::Member { .. })
-}
-
-fn unreachable(reason: &str) -> NodeState {
-    NodeState::Unreachable(reason.to_owned())
 }

@@ -1,6 +1,6 @@
 //! The producers of compacted topics, with and without transactions, and the coordinator that ends the transactions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use broker::simulated::PartitionKey;
@@ -24,6 +24,9 @@ const PATIENCE: Duration = Duration::from_millis(500);
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
     open: BTreeMap<ProducerId, Transaction>,
+    ended: Vec<(ProducerId, Transaction)>,
+    /// The producers whose markers are written once more.
+    repeated: BTreeSet<ProducerId>,
     producers: i64,
 }
 
@@ -61,6 +64,21 @@ impl Transactions {
 
     /// Takes note that the marker of a producer's transaction was acknowledged.
     pub(crate) fn ended(&mut self, producer: ProducerId) {
-        self.open.remove(&producer);
+        self.ended.extend(self.open.remove_entry(&producer));
+        self.repeated.remove(&producer);
+    }
+
+    /// Writes the markers in these partitions once more, which have lost acknowledged records. Without its marker a transaction never
+    /// ends, and an operator must abort it.
+    pub(crate) fn repeat_markers(&mut self, partitions: &BTreeSet<PartitionKey>) {
+        for (producer, transaction) in self.ended.extract_if(.., |(_, ended)| partitions.contains(&ended.partition)) {
+            self.repeated.insert(producer);
+            self.open.insert(producer, transaction);
+        }
+    }
+
+    /// Returns whether markers that are written once more are not acknowledged yet.
+    pub(crate) fn is_repeating(&self) -> bool {
+        !self.repeated.is_empty()
     }
 }

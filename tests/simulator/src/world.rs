@@ -11,14 +11,14 @@ use metadata::Image;
 use record::Uuid;
 
 use crate::client::Client;
-use crate::committed::Committed;
+use crate::committed::{Committed, describe};
 use crate::faults::Repair;
 use crate::founding::{Founded, NODES};
 use crate::hosting::is_compacted;
 use crate::keyed::Keyed;
 use crate::machine::{Machine, socket_address};
-use crate::network::{Filters, Network};
-use crate::packet::{CLIENT, Node, Outbox, Packet, RecordContent, Request, Response};
+use crate::network::{Filters, Network, refusal};
+use crate::packet::{CLIENT, Node, Outbox, Packet, RecordContent};
 use crate::process::{Exit, Process};
 use crate::report::Report;
 use crate::starting::Starter;
@@ -171,6 +171,11 @@ impl World {
         for (node, machine) in &self.machines {
             lines.push(format!("    node {node}: {}", machine.describe(self.now)));
         }
+        for topic in self.truth.newest().iter().flat_map(|image| image.topics().iter()) {
+            for (index, partition) in topic.partitions().filter(|(_, of)| of.isr.len() < of.replicas.len()) {
+                lines.push(format!("    {}-{index}: {}", topic.name, describe(partition)));
+            }
+        }
         Violation(format!("{violation}\n{}", lines.join("\n")))
     }
 
@@ -210,7 +215,6 @@ impl World {
                 match self.frozen_for(node) {
                     Some(pause) => self.after(pause, Event::Turn { node, boot }),
                     None => {
-                        self.tick(node);
                         self.let_work(node, None)?;
                         self.after(TURN, Event::Turn { node, boot });
                     }
@@ -275,28 +279,22 @@ impl World {
         (until > self.now).then(|| until - self.now)
     }
 
-    fn tick(&mut self, node: Node) {
-        let machine = self.machines.get_mut(&node).expect("the node exists");
-        machine.turns += 1;
-        if let Some(process) = machine.process.as_mut().filter(|_| machine.turns.is_multiple_of(2)) {
-            process.tick(&self.rng);
-        }
-    }
-
     /// Lets a process take a message and do what is due.
     fn let_work(&mut self, node: Node, message: Option<(Node, Packet)>) -> Result<(), Violation> {
         let now = self.now_of(node);
         let Some(machine) = self.machines.get_mut(&node) else { return Ok(()) };
         let Some(process) = &mut machine.process else { return self.let_search(node, message) };
         let (mut out, is_data) = (Outbox::new(), message.as_ref().is_some_and(|(_, packet)| packet.is_data()));
+        let is_routine = message.as_ref().is_some_and(|(_, packet)| packet.is_routine());
         let received = match message {
             Some((from, packet)) => process.receive(from, packet, now, &mut self.truth, &mut out),
             None => Ok(()),
         };
         let epochs = self.truth.epochs();
         let worked = received.and_then(|()| match is_data {
+            _ if is_routine => Ok(()),
             true => process.replicate(&mut out),
-            false => process.work(now, &mut self.truth, &mut out),
+            false => process.work(now, &self.rng, &mut self.truth, &mut out),
         });
         machine.frozen_until = machine.frozen_until.max(self.now + machine.slowness);
         if self.truth.epochs() != epochs {
@@ -312,12 +310,11 @@ impl World {
         let (now, mut out) = (self.now_of(node), Outbox::new());
         let machine = self.machine(node);
         let Some(starter) = &mut machine.starter else {
-            if let Some((from, Packet::Request(id, Request::State))) = message {
-                self.send(node, vec![(from, Packet::Response(id, Response::Refused))]);
-            }
+            let refusal = message.and_then(|(from, packet)| Some((from, refusal(&packet)?)));
+            self.send(node, refusal.into_iter().collect());
             return Ok(());
         };
-        let received = message.map_or(Ok(()), |(from, packet)| starter.receive(from, packet, now.monotonic, &mut out));
+        let received = message.map_or(Ok(()), |(from, packet)| starter.receive(from, packet, &mut out));
         let worked = received.and_then(|()| starter.work(now.monotonic, &mut out));
         let opened = match starter.place() {
             Some(place) if worked.is_ok() => {
@@ -363,6 +360,7 @@ impl World {
 
     pub(crate) fn send(&mut self, from: Node, out: Outbox) {
         for (to, packet) in out {
+            let packet = self.filters.rewrite(from, packet);
             let mut delays = Vec::new();
             if to == CLIENT || self.machines.contains_key(&to) {
                 delays = self.network.delays(&self.rng, from, to, &packet);
@@ -391,7 +389,9 @@ impl World {
             Some(settings) => {
                 let (disk, rng) = (Disk::sim(machine.disk.clone()), Rng::seeded(self.rng.next_u64()));
                 let starting = StartingNode::new(disk, &settings.sources(node), socket_address(node), rng);
-                starting.map(|starting| machine.starter = Some(Starter::new(starting, boot))).map_err(Exit::from)
+                starting
+                    .map(|starting| machine.starter = Some(Starter::new(node, starting, boot, now.monotonic)))
+                    .map_err(Exit::from)
             }
             None => {
                 let cluster = self.founded.expect("only the nodes of a founded cluster have no settings");

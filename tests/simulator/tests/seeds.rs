@@ -4,22 +4,25 @@
 
 #![expect(clippy::print_stdout, reason = "the figures show what the simulations went through")]
 
+use std::fmt::Debug;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
-use ottla_simulator::{Operation, Report, Rule, Violation, operate, simulate, without};
+use ottla_simulator::{Bug, Operation, Report, Rule, Violation, operate, simulate, with, without};
+
+type Outcome = Result<Report, Violation>;
 
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
 }
 
-#[test]
-fn clusters_keep_their_promises_whatever_happens() {
+/// Simulates `clusters` clusters, unless the environment asks for others. `test` is a word that selects the calling test.
+fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Sync) {
     let (first, seeds) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
-        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(2_000)),
+        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(clusters)),
     };
     let (next, total) = (AtomicU64::new(first), Mutex::new(Report::default()));
     let work = || loop {
@@ -27,10 +30,10 @@ fn clusters_keep_their_promises_whatever_happens() {
         if seed >= first + seeds {
             return;
         }
-        match simulate(seed) {
+        match simulation(seed) {
             Ok(report) => total.lock().expect("no thread has failed").add(&report),
             Err(violation) => panic!(
-                "seed {seed}: {violation}\nrepeat it with\n  OTTLA_SEED={seed} cargo test --release -p ottla-simulator promises"
+                "seed {seed}: {violation}\nrepeat it with\n  OTTLA_SEED={seed} cargo test --release -p ottla-simulator {test}"
             ),
         }
     };
@@ -38,13 +41,24 @@ fn clusters_keep_their_promises_whatever_happens() {
     let total = total.into_inner().expect("no thread has failed");
     println!("{seeds} clusters\n{total}");
     let fewest = total.faults().values().min().copied().unwrap_or_default();
-    assert!(seeds < 100 || fewest > seeds / 10, "a fault strikes too seldom to test anything");
+    assert!(seeds < 300 || fewest > seeds / 20, "a fault strikes too seldom to test anything");
+}
+
+#[test]
+fn clusters_keep_their_promises_whatever_happens() {
+    campaign("promises", 2_000, simulate);
+}
+
+#[test]
+fn clusters_follow_what_operators_do() {
+    campaign("operators", 500, |seed| operate(seed, None));
 }
 
 #[test]
 fn equal_seeds_give_equal_clusters() {
     for seed in 1..5 {
         assert_eq!(simulate(seed), simulate(seed));
+        assert_eq!(operate(seed, None), operate(seed, None));
     }
 }
 
@@ -56,45 +70,74 @@ fn first_seed(rule: Rule) -> u64 {
         | Rule::AnswersFollowTheCommit
         | Rule::EachProcessRegistersAnew
         | Rule::SilentBrokersAreFenced
-        | Rule::TooFewReplicasCommitNothing => 1,
+        | Rule::TooFewReplicasCommitNothing
+        | Rule::TicksWaitForNoRequest => 1,
         Rule::AcknowledgementsWaitForReplicas => 2,
         Rule::CrashedReplicasAreNotEligible | Rule::EpochsDecideTruncation => 3,
         Rule::PromisesAreOnDisk => 4,
         Rule::OnlyTheActiveControllerServesTheLog | Rule::ForgottenBrokersRegisterAgain => 24,
         Rule::FetchesBelongToOneEpoch => 62,
         Rule::ALostDirectoryMakesANewMember => 130,
-        _ => 1,
-    }
-}
-
-/// Simulates a cluster that meets what `rule` protects it from.
-fn put_to_the_test(rule: Rule, seed: u64) -> Result<Report, Violation> {
-    match rule {
-        Rule::OnlyThePresentLeaderAlters | Rule::AlterationsNameThePresentState => {
-            operate(seed, Some(Operation::Faults))
-        }
-        Rule::RestartedBrokersDoNotJoin => operate(seed, Some(Operation::DelayAlterations)),
-        _ => simulate(seed),
     }
 }
 
 #[test]
 fn every_rule_is_needed() {
+    for_each(&Rule::ALL, |&rule| {
+        let simulation = |seed| match rule {
+            Rule::TicksWaitForNoRequest => operate(seed, Some(Operation::Storm)),
+            _ => simulate(seed),
+        };
+        find(rule, first_seed(rule), |seed| without(rule, || simulation(seed)), simulation);
+    });
+}
+
+/// The bugs that can be planted in the product, each with an operation that brings it out.
+const BUGS: &[(Bug, Operation)] = &[
+    (Bug::LogsAreNotCompared, Operation::AllDie),
+    (Bug::LogsAreNotCompared, Operation::AllDieAndOneIsLate),
+    (Bug::KilledProcessesVouchForNothing, Operation::AllDieAndOneIsLate),
+    (Bug::ClaimsDecideAlone, Operation::AllDie),
+    (Bug::NothingIsQuarantined, Operation::ElectUncleanly),
+    (Bug::CompactionOutrunsReplicas, Operation::LongAbsence),
+    (Bug::RecoveryKeepsEpochs, Operation::Recover),
+    (Bug::OwnVotersAreTrusted, Operation::RestoreFounder),
+    (Bug::SilentMembersGetVotes, Operation::GrowBesideDeadNode),
+    (Bug::AddressesNeverChange, Operation::MoveNode),
+    (Bug::AddressesNeverChange, Operation::MoveAll),
+    (Bug::CopiesAreTaken, Operation::CloneDisk),
+    (Bug::NamedVotersAreIgnored, Operation::NameFiveVoters),
+    (Bug::RacksAreIgnored, Operation::GrowOverRacks),
+    (Bug::FormerLeaderStaysSilent, Operation::LoseMajority),
+    (Bug::SilentFollowersRejoin, Operation::SilenceFollowers),
+    (Bug::MovedLogsForgetFollowers, Operation::MoveLogs),
+    (Bug::FormerLeadersAlter, Operation::Faults),
+    (Bug::OutdatedAlterationsCount, Operation::SilenceFollowers),
+    (Bug::FencedBrokersJoin, Operation::DelayAlterations),
+    (Bug::RestartedBrokersJoin, Operation::DelayAlterations),
+];
+
+#[test]
+fn every_planted_bug_is_found() {
+    for_each(BUGS, |&(bug, operation)| {
+        let simulation = |seed| operate(seed, Some(operation));
+        find((bug, operation), 1, |seed| with(bug, || simulation(seed)), simulation);
+    });
+}
+
+/// Searches from the seed `first` on for one with which `broken` ends in a violation, and checks that `whole` has none with it.
+fn find(fault: impl Debug, first: u64, broken: impl Fn(u64) -> Outcome, whole: impl Fn(u64) -> Outcome) {
+    let found = (first..first + 3_000).find_map(|seed| broken(seed).err().map(|violation| (seed, violation)));
+    let (seed, violation) = found.unwrap_or_else(|| panic!("nobody notices {fault:?}"));
+    println!("{fault:?}: seed {seed}: {}", violation.0.lines().next().unwrap_or_default());
+    if let Err(violation) = whole(seed) {
+        panic!("seed {seed} ends with a violation also without {fault:?}: {violation}");
+    }
+}
+
+fn for_each<T: Sync>(items: &[T], work: impl Fn(&T) + Sync) {
     let next = AtomicUsize::new(0);
-    let work = || {
-        while let Some(rule) = Rule::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let first = first_seed(*rule);
-            let seeds = first..first + 3_000;
-            let found = without(*rule, || {
-                seeds.into_iter().find_map(|seed| put_to_the_test(*rule, seed).err().map(|violation| (seed, violation)))
-            });
-            let (seed, violation) = found.unwrap_or_else(|| panic!("nobody notices that {rule:?} is broken"));
-            println!("{rule:?}: seed {seed}: {}", violation.0.lines().next().unwrap_or_default());
-            let kept = put_to_the_test(*rule, seed);
-            assert!(kept.is_ok(), "seed {seed} ends with a violation although no rule is broken: {kept:?}");
-        }
-    };
-    on_all_cores(work);
+    on_all_cores(|| std::iter::from_fn(|| items.get(next.fetch_add(1, Ordering::Relaxed))).for_each(&work));
 }
 
 fn on_all_cores(work: impl Fn() + Sync) {

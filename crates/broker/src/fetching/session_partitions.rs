@@ -13,6 +13,7 @@ use std::mem::size_of;
 use std::sync::{Arc, Weak};
 use std::task::Context;
 
+use record::planted::{self, Bug};
 use record::{Offset, PartitionIndex};
 use storage::{LogPosition, ReadMode};
 use wire::ErrorCode;
@@ -377,7 +378,7 @@ impl SessionPartition {
         // A partition that retires ends all registrations.
         (self.registration, self.next_position) = (None, None);
         // The one in its place may not know how far a follower has got, and an idle follower doesn't say it again.
-        self.is_first = true;
+        self.is_first |= !planted::is(Bug::MovedLogsForgetFollowers);
         let found = self.topic.partition(view, &self.request).map(Arc::clone);
         self.partition = found.as_ref().map(Arc::downgrade).map_err(|code| *code);
         found

@@ -1,6 +1,7 @@
 //! The start of a simulated node: its settings, its data directory and its controller are opened as `start.rs` opens them.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use config::{Config, NamedNode, Sources};
 use controller::Controller;
@@ -8,9 +9,10 @@ use host::{Clock, Disk, Rng};
 use metadata::decide::RegisterBroker;
 use metadata::{Image, Voter, VoterEndpoint};
 use observer::Timing;
-use quorum::Status;
+use quorum::{Roster, Status};
 use record::{BrokerId, Uuid};
 
+use super::returning::{Origin, Place, worth_asking};
 use crate::newcomers::Newcomers;
 use crate::node::random_id;
 use crate::start::address::endpoints_for_nodes;
@@ -30,6 +32,11 @@ pub struct StartingNode {
     directories: Directories,
     address: SocketAddr,
     starting: Starting,
+    origin: Origin,
+    /// The members of the quorum that the node has stored; `None` if it has none.
+    roster: Option<Roster>,
+    /// The ports of the cluster if an earlier process has found the node outdated.
+    way_back: Option<Vec<u16>>,
     /// The `directory.id` in the data directory; `None` if the directory is empty.
     stored_id: Option<Uuid>,
     /// `true` if the node has founded a cluster, but was interrupted before it marked its directory.
@@ -44,6 +51,8 @@ pub struct StartedNode {
     pub registration: RegisterBroker,
     /// The times of the broker's heartbeats.
     pub timing: Timing,
+    /// The facts with which the node introduces itself to others.
+    pub origin: Origin,
 }
 
 /// The request of a node to join a cluster.
@@ -87,12 +96,66 @@ impl StartingNode {
             named: config.cluster.named.iter().map(named).collect(),
         };
         let has_founded = stored.is_none() && has_begun;
-        Ok(StartingNode { disk, rng, config, directories, address, starting, stored_id, has_founded })
+        let others = config.cluster.named.iter().map(|node| node.address.port).filter(|port| *port != address.port());
+        let directory = stored_id.unwrap_or(starting.directory);
+        let origin = Origin { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
+        let endpoints = vec![own_endpoint(&config, address)];
+        let roster = stored_id.and_then(|id| Roster::stored(&disk, &dir.join(identity::METADATA), endpoints, id));
+        let way_back = roster.as_ref().and_then(|own| origin.way_back(own).ok()?);
+        Ok(StartingNode {
+            disk,
+            rng,
+            config,
+            directories,
+            address,
+            starting,
+            origin,
+            roster,
+            way_back,
+            stored_id,
+            has_founded,
+        })
     }
 
-    /// Returns the facts from which the node decides. The caller stores the answers of the named nodes there.
-    pub fn facts(&mut self) -> &mut Starting {
-        &mut self.starting
+    /// Returns the id of the cluster that the data directory belongs to; `None` if the directory is empty.
+    pub fn cluster(&self) -> Option<Uuid> {
+        self.starting.stored.map(|stored| stored.cluster)
+    }
+
+    /// Returns whether the node waits only a moment for answers, because it decides nothing without other voters anyway.
+    pub fn is_in_a_hurry(&self) -> bool {
+        let is_ordinary = |own: &Roster| !own.votes_alone() && own.former_self().is_none() && self.way_back.is_none();
+        self.roster.as_ref().is_some_and(is_ordinary)
+    }
+
+    /// Returns the ports of the nodes that the settings and the files of this node name.
+    pub fn worth_asking(&self) -> Vec<u16> {
+        let stored = self.roster.iter().flat_map(|own| self.told_by(own));
+        self.origin.named.iter().chain(self.way_back.iter().flatten()).copied().chain(stored).collect()
+    }
+
+    /// Returns the ports of the nodes that this one has to ask, by the roster `known`.
+    pub fn told_by(&self, known: &Roster) -> Vec<u16> {
+        self.roster.as_ref().map(|own| worth_asking(own, known)).unwrap_or_default()
+    }
+
+    /// Stores the answer of the node with this port, if the settings name it.
+    pub fn note(&mut self, port: u16, state: NodeState) {
+        if let Some(at) = self.config.cluster.named.iter().position(|node| node.address.port == port) {
+            self.starting.named[at].state = state;
+        }
+    }
+
+    /// Returns the place of a node with a cluster, which has got these rosters from others and has asked for the time `waited`.
+    ///
+    /// # Errors
+    /// The disk has failed.
+    pub fn find_place(&mut self, answers: &[(u16, Roster)], waited: Duration) -> std::io::Result<Place> {
+        let Some(own) = &self.roster else { return Ok(Place::Same) };
+        self.starting.node_id = Some(own.own.node);
+        let place = self.origin.find_place(own, answers, waited)?;
+        self.way_back = self.origin.way_back(own)?;
+        Ok(place)
     }
 
     /// Returns the next step of the node.
@@ -111,25 +174,20 @@ impl StartingNode {
 
     /// Returns the request with which this node joins `cluster`.
     pub fn join_request(&self, cluster: Uuid) -> JoinRequest {
-        let own = endpoints_for_nodes(&self.config, &[self.address]).remove(0);
         JoinRequest {
             cluster,
             id: self.starting.own_id(),
             directories: std::iter::once(self.starting.directory).chain(self.stored_id).collect(),
-            endpoint: VoterEndpoint { listener: own.listener, host: own.host, port: own.port },
+            endpoint: own_endpoint(&self.config, self.address),
         }
     }
 
-    /// Sets the metadata of a node aside that the quorum no longer knows, so that it can join again as `node`.
+    /// Takes note that the cluster has taken this node as a new member. Sets the metadata aside that the node has.
     ///
     /// # Errors
     /// The disk has failed.
-    pub fn begin_anew(&mut self, node: BrokerId) -> Result<(), StartError> {
-        let dir = &self.config.metadata_dir;
-        self.starting.node_id = Some(node);
-        quorum::begin_anew(&self.disk, &dir.join(identity::METADATA), node, self.starting.directory)?;
-        let set_aside = controller::MetadataLog::set_aside(&self.disk, dir);
-        set_aside.map_err(|source| StartError::DataDir { path: dir.clone(), source })
+    pub fn taken(&self) -> std::io::Result<()> {
+        self.roster.as_ref().map_or(Ok(()), |own| self.origin.begin_anew(own, self.starting.directory))
     }
 
     /// Opens the cluster metadata as the member `membership`, or as the founder of a new cluster without one.
@@ -155,8 +213,14 @@ impl StartingNode {
             unreachable!("only nodes under Apache Kafka's controllers have none of their own")
         };
         let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
-        Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config) })
+        let origin = Origin { directory: self.directories.metadata_id(), ..self.origin };
+        Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
     }
+}
+
+fn own_endpoint(config: &Config, address: SocketAddr) -> VoterEndpoint {
+    let own = endpoints_for_nodes(config, &[address]).remove(0);
+    VoterEndpoint { listener: own.listener, host: own.host, port: own.port }
 }
 
 impl Admissions {
@@ -168,7 +232,7 @@ impl Admissions {
         &self,
         request: &JoinRequest,
         (image, quorum): (&Image, &Status),
-        now: std::time::Duration,
+        now: Duration,
     ) -> Result<Voter, JoinError> {
         let joining = Joining {
             cluster: Some(request.cluster),

@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 
+use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::brokers;
@@ -109,20 +110,32 @@ fn alter(
 
 /// Checks a proposal in the order of Apache Kafka, so that leaders get the errors that they expect.
 fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &PartitionAlteration) -> Result<(), Refusal> {
-    let invalid = |text: &str| Err(Refusal::InvalidRequest(text.to_owned()));
     if wanted.leader_epoch > partition.leader_epoch || wanted.partition_epoch > partition.partition_epoch {
         return Err(Refusal::ControllerIsBehind);
     }
-    if wanted.leader_epoch < partition.leader_epoch {
+    let is_former = wanted.leader_epoch < partition.leader_epoch;
+    if is_former && planted::is(Bug::FormerLeadersAlter) {
+        return check_members(image, partition, wanted);
+    }
+    if is_former {
         return Err(Refusal::FencedLeaderEpoch);
     }
     if partition.leader != Some(broker) {
         return invalid("only the leader of a partition may change its in-sync replicas");
     }
-    if wanted.partition_epoch < partition.partition_epoch {
+    if wanted.partition_epoch < partition.partition_epoch && !planted::is(Bug::OutdatedAlterationsCount) {
         let (given, current) = (wanted.partition_epoch, partition.partition_epoch);
         return Err(Refusal::InvalidUpdateVersion(format!("the partition epoch is {current}, not {given}")));
     }
+    check_members(image, partition, wanted)
+}
+
+fn invalid(text: &str) -> Result<(), Refusal> {
+    Err(Refusal::InvalidRequest(text.to_owned()))
+}
+
+/// Checks the replicas that a proposal calls in sync.
+fn check_members(image: &Image, partition: &Partition, wanted: &PartitionAlteration) -> Result<(), Refusal> {
     let members = |id: &BrokerId| wanted.isr.iter().filter(|(member, _)| member == id).count();
     let in_sync: usize = partition.replicas.iter().map(|id| members(id).min(1)).sum();
     if in_sync != wanted.isr.len() {
@@ -146,7 +159,10 @@ fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &Partit
 /// Returns whether the replica on a broker may be in sync: the broker is active and has the epoch with which the replica fetched,
 /// unless that is unknown (-1).
 fn is_eligible(image: &Image, id: BrokerId, epoch: i64) -> bool {
-    image.broker(id).is_some_and(|broker| broker.is_active() && (epoch == -1 || broker.epoch == epoch))
+    image.broker(id).is_some_and(|broker| {
+        let is_same_process = epoch == -1 || broker.epoch == epoch || planted::is(Bug::RestartedBrokersJoin);
+        (broker.is_active() || planted::is(Bug::FencedBrokersJoin)) && is_same_process
+    })
 }
 
 #[cfg(test)]

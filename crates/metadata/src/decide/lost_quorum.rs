@@ -1,5 +1,6 @@
 //! Corrects the cluster metadata of a controller that continues alone, and may have missed decisions of the lost ones.
 
+use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, ProducerId};
 
 use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, partitions};
@@ -22,7 +23,8 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let rules = Rules::new(image, &defaults);
     let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
     let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };
-    partitions(image).map(|known| corrected(&rules, known).into()).chain([producer_ids.into()]).collect()
+    let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
+    stale.map(|known| corrected(&rules, known).into()).chain([producer_ids.into()]).collect()
 }
 
 fn corrected(rules: &Rules<'_>, known: KnownPartition<'_>) -> PartitionRecord {

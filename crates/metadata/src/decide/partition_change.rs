@@ -11,6 +11,7 @@
 //!    `unclean.leader.election.enable` allows it.
 //! 4. A new leader begins a new leader epoch. So does the loss of a replica, which thus can't fetch any more.
 
+use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 
 use crate::records::PartitionChangeRecord;
@@ -203,7 +204,7 @@ impl<'a> Rules<'a> {
     /// Returns whether a partition with these replicas gets its leader by a comparison of their logs, when none is in sync.
     pub(super) fn compares_logs(&self, replicas: &[BrokerId]) -> bool {
         let describes_logs = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_self_healing());
-        replicas.len() > 1 && replicas.iter().all(describes_logs)
+        replicas.len() > 1 && replicas.iter().all(describes_logs) && !planted::is(Bug::LogsAreNotCompared)
     }
 
     /// Returns whether the cluster has the feature of eligible leader replicas.

@@ -13,6 +13,7 @@
 
 use std::collections::BTreeMap;
 
+use record::planted::{self, Bug};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 
 use super::decision::Decision;
@@ -87,7 +88,8 @@ impl<'a> Comparison<'a> {
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
         let partition = self.known.partition;
         let is_complete = |log: &ReplicaLog| log.is_intact && self.had_all_records(log.broker);
-        let is_certain = self.logs.iter().any(|log| log.is_intact && self.is_eligible(log.broker));
+        let is_certain = self.logs.iter().any(|log| log.is_intact && self.is_eligible(log.broker))
+            || planted::is(Bug::ClaimsDecideAlone) && self.logs.iter().any(|log| is_complete(log));
         let can_lead = |id: &BrokerId| self.rules.can_lead(*id, partition.directory(*id));
         if !is_certain && self.absent().any(|id| can_lead(&id)) {
             return None;

@@ -9,6 +9,7 @@
 
 use std::path::PathBuf;
 
+use record::planted::{self, Bug};
 use record::{FinishedBatches, LeaderEpoch, Offset, Timestamp};
 use replica::{FreshCopy, has_gap};
 use storage::{AppendError, CompactionRules, Log, Previous};
@@ -43,7 +44,7 @@ pub(super) fn truncate(
     let (start, end) = (reader.log_start_offset(), reader.end().offset);
     let committed = high_watermark.max(copy.may_be_committed).max(noted).min(end);
     let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
-    let mut removed = if to.max(start) < committed || was_compacted {
+    let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
         let (dir, files) = log.truncate_to_quarantine(to)?;
         Removed { files, quarantined: Some(dir), is_copied_anew: false }
     } else {
@@ -72,7 +73,7 @@ pub(super) fn may_miss_deletions(
     (epoch, rules): (LeaderEpoch, &CompactionRules),
     now: Timestamp,
 ) -> bool {
-    if batches.is_empty() {
+    if batches.is_empty() || planted::is(Bug::CompactionOutrunsReplicas) {
         return false;
     }
     let reader = log.reader();

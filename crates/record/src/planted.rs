@@ -1,0 +1,73 @@
+//! Bugs that the cluster simulator plants in one thread, to prove that it finds them. Each takes one fix or check out.
+//!
+//! The module lies in this crate because all others use it. Only the simulator switches on the feature `planted`. Without it [`is`]
+//! is constant, so releases contain none of the bugs.
+
+/// A bug that the simulator can plant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    /// The last known leader is elected when no replica is in sync, without a comparison of the logs.
+    LogsAreNotCompared,
+    /// A killed process counts as one that may have lost records.
+    KilledProcessesVouchForNothing,
+    /// A replica that claims to have lost nothing is elected, whatever the other logs have.
+    ClaimsDecideAlone,
+    /// A replica removes records that may have been committed, and keeps no copy in `quarantine/`.
+    NothingIsQuarantined,
+    /// A replica continues its log although the others have compacted away tombstones and markers that it lacks.
+    CompactionOutrunsReplicas,
+    /// A controller that continues alone keeps the leader epochs and in-sync sets that it has.
+    RecoveryKeepsEpochs,
+    /// A node acts on its own list of voters, whatever the rosters of others show.
+    OwnVotersAreTrusted,
+    /// A member gets a vote although it doesn't answer.
+    SilentMembersGetVotes,
+    /// The quorum ignores the new address of a member.
+    AddressesNeverChange,
+    /// A copy of a running node's directory is taken for the node at a new address.
+    CopiesAreTaken,
+    /// The cluster has three voters, however many the operator names.
+    NamedVotersAreIgnored,
+    /// The cluster picks voters without a look at their racks.
+    RacksAreIgnored,
+    /// A controller that is elected again counts the silence of a leader that it followed long ago.
+    FormerLeaderStaysSilent,
+    /// A follower is taken into the in-sync set without a new fetch.
+    SilentFollowersRejoin,
+    /// A leader whose log has moved to another directory doesn't learn how far its idle followers have got.
+    MovedLogsForgetFollowers,
+    /// The controller changes an in-sync set for an earlier leader epoch, or for a broker that doesn't lead.
+    FormerLeadersAlter,
+    /// The controller changes an in-sync set although the request is based on an earlier state of the partition.
+    OutdatedAlterationsCount,
+    /// The controller takes a fenced broker into an in-sync set.
+    FencedBrokersJoin,
+    /// The controller takes a broker into an in-sync set that has registered again since it fetched (KIP-903).
+    RestartedBrokersJoin,
+}
+
+#[cfg(feature = "planted")]
+thread_local! {
+    static PLANTED: std::cell::Cell<Option<Bug>> = const { std::cell::Cell::new(None) };
+}
+
+/// Returns whether `bug` is planted in this thread.
+#[cfg(feature = "planted")]
+pub fn is(bug: Bug) -> bool {
+    PLANTED.get() == Some(bug)
+}
+
+/// Returns `false`, because this build has no planted bugs.
+#[cfg(not(feature = "planted"))]
+pub const fn is(_: Bug) -> bool {
+    false
+}
+
+/// Runs `simulation` with `bug` planted in this thread.
+#[cfg(feature = "planted")]
+pub fn with<T>(bug: Bug, simulation: impl FnOnce() -> T) -> T {
+    PLANTED.set(Some(bug));
+    let outcome = simulation();
+    PLANTED.set(None);
+    outcome
+}
