@@ -28,7 +28,7 @@ const ELIGIBLE_REPLICAS: SupportedFeature =
 /// Apache Kafka refuse one that doesn't claim the feature.
 const NAMED_VOTERS: SupportedFeature = SupportedFeature { name: "kraft.version", min_level: 0, max_level: 1 };
 
-/// What the broker can do beyond Apache Kafka's protocol.
+/// The feature that announces what the broker can do beyond Apache Kafka's protocol.
 const EXTENSIONS: SupportedFeature = SupportedFeature { name: OTTLA_FEATURE, min_level: 0, max_level: SELF_HEALING };
 
 /// Returns the levels of each feature that the broker serves, with which it registers.

@@ -16,7 +16,7 @@
 //! | `peers/in_sync.rs`, `peers/altering.rs` | the in-sync sets of partitions that this node leads: when to request a change, and how |
 //! | `peers/log_reports.rs` | the logs of partitions without a leader, which the active controller compares |
 //! | `peers/leaving.rs` | leaves the cluster in order when the node stops |
-//! | `peers/contact.rs` | the time since this node has heard from a working quorum |
+//! | `peers/contact.rs`, `peers/health.rs` | the time since this node has heard from a working quorum |
 //! | `peers/own_address.rs` | tells the quorum the addresses of this node |
 //! | `peers/introducing.rs`, `peers/rosters.rs` | exchanges of what nodes know of the members, which find moved and outdated nodes |
 //! | `peers/way_back.rs` | the file by which an outdated node finds its cluster at the next start |
@@ -31,6 +31,7 @@ mod contact;
 mod follower;
 mod forwarded_configs;
 mod forwarding;
+mod health;
 mod in_sync;
 mod introducing;
 mod lease;

@@ -145,6 +145,9 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let sockets = Sockets::open(&mut config)?;
     let handles = sockets.handles().map_err(StartError::Listen)?;
     let Sockets { listeners: sockets, addresses } = sockets;
+    let observed = Arc::new(observed(&config, options));
+    // Serves while the node waits for others and recovers its logs, so that no supervisor takes it for dead.
+    let endpoint = options.metrics.as_ref().map(|address| metrics_server(address, &observed)).transpose()?;
     get_certificate(&disk, &config, &addresses, &invited(options))?;
     let beginning = beginning::find(Search {
         disk: &disk,
@@ -157,9 +160,6 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
         login: options.login.as_ref(),
     })?;
     config.node_id = beginning.node;
-    let observed = Arc::new(observed(&config, options));
-    // Serves during the recovery of the logs, and reports its progress.
-    let endpoint = options.metrics.as_ref().map(|address| metrics_server(address, &observed)).transpose()?;
     let Prepared { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, living } =
         prepare(Bound { disk, config, beginning: &beginning, directories, addresses: &addresses }, &observed, options)?;
     let requests = Arc::new(RequestService(Arc::clone(&node)));
@@ -302,7 +302,7 @@ fn wait_until_in_service(
     runtime.block_on(async {
         let in_service = async {
             let durability = hosting.opened().await.ok_or(StartError::Stopped)??;
-            node.peers.correct_directories().map_err(StartError::Threads)?;
+            node.peers.start_reports().map_err(StartError::Threads)?;
             if !node.config.cluster.roles.broker {
                 return Ok("as a controller without partitions, each decision is on disk".to_owned());
             }

@@ -10,7 +10,7 @@ use host::Disk;
 use metadata::decide::{
     FenceBroker, RegisterBroker, ReplicaDefaults, ShutDownBroker, UnfenceBroker, unclean_elections,
 };
-use metadata::records::VotersRecord;
+use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::{Broker, Image, Intent, LogEnd, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{Message, ProposeError, Quorum};
 use record::planted::{self, Bug};
@@ -314,7 +314,7 @@ impl Controller {
             self.in_flight = Some(InFlight { end, asked: None });
             return true;
         }
-        if let Some(end) = self.name_voters(now) {
+        if let Some(end) = self.name_voters(now).or_else(|| self.retire_registration(now)) {
             self.in_flight = Some(InFlight { end, asked: None });
             return true;
         }
@@ -358,6 +358,21 @@ impl Controller {
         }
         // Without space on the disk, the next request tries again.
         self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()
+    }
+
+    /// Removes the listeners from the registration of an older controller that has left the quorum. Leaders would otherwise count
+    /// replicas by its rules for ever, because no record removes such a registration.
+    fn retire_registration(&mut self, now: Now) -> Option<LogEnd> {
+        let image = self.quorum.image();
+        let has_left = |node: BrokerId| {
+            let status = self.quorum.status();
+            status.voters.iter().chain(&status.learners).all(|replica| replica.member.node != node)
+        };
+        let is_older = |node: BrokerId| !image.has_self_healing_controller(node);
+        let mut listening = image.controllers().filter(|known| !known.end_points.is_empty());
+        let known = listening.find(|known| is_older(known.controller_id) && has_left(known.controller_id))?;
+        let retired = RegisterControllerRecord { end_points: Vec::new(), ..RegisterControllerRecord::clone(known) };
+        self.quorum.propose(vec![retired.into()], now.unix_ms).ok()
     }
 
     /// Returns the members of the quorum as the log names them. A broker of Apache Kafka connects to the listener that its own

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use host::{Disk, SimDisk};
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, TopicDefaults};
-use metadata::records::FeatureRange;
+use metadata::features::OTTLA_FEATURE;
+use metadata::records::{FeatureRange, RegisterControllerRecord};
 use metadata::{Endpoint, Intent, Refusal, Reply, SecurityProtocol};
 use quorum::Quorum;
 use record::{BrokerId, Offset, Uuid};
@@ -114,6 +115,19 @@ pub(crate) fn registration(id: i32, cluster_id: Uuid, (incarnation, directory): 
         previous_is_gone: true,
         is_other_controller: false,
     }
+}
+
+#[test]
+fn an_older_controller_that_has_left_the_quorum_does_not_decide_how_leaders_count() {
+    let mut fixture = Fixture::new();
+    let end_points = registration(1, Uuid::ZERO, (Uuid::ZERO, Uuid::ZERO)).endpoints;
+    let ours = FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: 1 };
+    for (node, features) in [(1, vec![ours]), (4, Vec::new())] {
+        let (controller_id, end_points) = (BrokerId(node), end_points.clone());
+        let record = RegisterControllerRecord { controller_id, end_points, features, ..Default::default() };
+        fixture.ask(Request::Change(Intent::RegisterController(record))).unwrap();
+    }
+    assert!(fixture.controller.quorum().image().exempts_adding_replicas());
 }
 
 #[test]

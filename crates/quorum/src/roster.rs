@@ -1,4 +1,4 @@
-//! What a node knows of the members of its quorum, and what it must conclude from the knowledge of another node.
+//! The members of the quorum as a node knows them, and the conclusions from the knowledge of another node.
 //!
 //! Raft trusts each member's own list of voters. That fails when a directory goes back in time or exists twice: a
 //! backup from the time of a single node elects itself, and its terms say nothing about who is right. So nodes exchange
@@ -69,9 +69,12 @@ impl Roster {
             return if is_forgotten { Verdict::Forgotten } else { Verdict::Current };
         };
         let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;
+        // A backup from before a move is at an address that its own list has, and that the leader is about to commit.
+        let is_here = |moved: &Voter| MemberId::from(moved) == self.id() && is_same_place(moved, &self.own);
+        let is_moving_here = theirs.standing.moved.iter().any(is_here);
         if self.is_outdated_by(theirs) {
             Verdict::Outdated
-        } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) {
+        } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
             Verdict::Displaced
         } else {
             Verdict::Current

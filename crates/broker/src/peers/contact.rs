@@ -4,12 +4,11 @@
 //! up to two election timeouts to notice that it has lost its majority.
 
 use std::collections::HashMap;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use record::BrokerId;
 
-use super::Peers;
 use crate::control::QuorumState;
 
 /// The silence after which a member of the quorum counts as gone. It is the longest election timeout.
@@ -19,9 +18,9 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct Contact {
     /// The time of the latest message of each member of the quorum.
-    heard: HashMap<BrokerId, Duration>,
+    pub(super) heard: HashMap<BrokerId, Duration>,
     /// The latest time at which this node knew of a leader with a majority; `None` if it never did.
-    confirmed: Option<Duration>,
+    pub(super) confirmed: Option<Duration>,
 }
 
 /// The state of the metadata quorum, as far as one node can tell.
@@ -37,39 +36,8 @@ pub struct QuorumHealth {
     pub silent_voters: Vec<BrokerId>,
 }
 
-impl Peers {
-    /// Takes note that a message of the controller on node `from` has arrived.
-    pub fn heard_from(&self, from: BrokerId, now: Duration) {
-        let state = Arc::clone(&self.0.quorum.borrow());
-        self.contact().note(&state, self.0.node, from, now);
-    }
-
-    /// Takes note that the active controller has served the metadata log to this node, which isn't in the quorum.
-    pub(super) fn heard_from_active(&self, now: Duration) {
-        self.contact().confirmed = Some(now);
-    }
-
-    /// Returns the time since the latest message of the controller on node `from`; `None` if none has arrived.
-    pub fn silence_of(&self, from: BrokerId, now: Duration) -> Option<Duration> {
-        self.contact().heard.get(&from).map(|heard| now.saturating_sub(*heard))
-    }
-
-    /// Returns the state of the quorum at the time `now` of the monotonic clock.
-    pub fn quorum_health(&self, now: Duration) -> QuorumHealth {
-        let state = Arc::clone(&self.0.quorum.borrow());
-        // A node outside the quorum publishes the state only when the metadata changes.
-        let followed = || self.0.active.borrow().as_ref().map(|active| active.node);
-        let leader = if state.status.voters.is_empty() { followed() } else { state.status.leader };
-        self.contact().health(state, self.0.node, leader, now)
-    }
-
-    fn contact(&self) -> MutexGuard<'_, Contact> {
-        self.0.contact.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Contact {
-    fn note(&mut self, state: &QuorumState, own: BrokerId, from: BrokerId, now: Duration) {
+    pub(super) fn note(&mut self, state: &QuorumState, own: BrokerId, from: BrokerId, now: Duration) {
         if state.status.voters.iter().chain(&state.status.learners).any(|one| one.member.node == from) {
             self.heard.insert(from, now);
         }
@@ -89,7 +57,13 @@ impl Contact {
         times.get(times.len() / 2).copied().flatten()
     }
 
-    fn health(&self, state: Arc<QuorumState>, own: BrokerId, leader: Option<BrokerId>, now: Duration) -> QuorumHealth {
+    pub(super) fn health(
+        &self,
+        state: Arc<QuorumState>,
+        own: BrokerId,
+        leader: Option<BrokerId>,
+        now: Duration,
+    ) -> QuorumHealth {
         let confirmed = if state.is_alone() { Some(now) } else { self.confirmed };
         let is_recent = |at: Option<Duration>| at.is_some_and(|at| now.saturating_sub(at) < SILENCE_MAX);
         let active = leader.filter(|_| is_recent(confirmed));

@@ -20,18 +20,19 @@ const REPLICAS_MAX: usize = 2250;
 const PAUSE: Duration = Duration::from_millis(500);
 
 impl Peers {
-    /// Starts the thread `peers` on a single node whose metadata have a wrong log directory for a replica, so that the right one is
-    /// reported. Otherwise the replica could never lead. To be called when the logs are open.
+    /// Starts the thread `peers` on a node that decides alone, if a replica could never lead without a report: the metadata have
+    /// a wrong log directory for it, or other brokers whose logs are compared with it. To be called when the logs are open.
     ///
     /// # Errors
     /// The operating system refuses the thread.
-    pub fn correct_directories(&self) -> io::Result<()> {
+    pub fn start_reports(&self) -> io::Result<()> {
         // The thread has taken the things of the broker's life if it runs. It then reports by itself.
         let living = self.0.living.lock().unwrap_or_else(PoisonError::into_inner);
         let replicas = living.as_ref().map(|living| living.replicas.clone());
         drop(living);
+        let has_others = |replicas: &ReplicaDirs| replicas.published.load().image().brokers().nth(1).is_some();
         match replicas {
-            Some(replicas) if !replicas.unreported(self.0.node).is_empty() => self.start(),
+            Some(replicas) if has_others(&replicas) || !replicas.unreported(self.0.node).is_empty() => self.start(),
             _ => Ok(()),
         }
     }

@@ -48,7 +48,7 @@ pub struct Answers(pub BTreeMap<BrokerId, Asked>);
 pub enum Verdict {
     /// More answers are needed, or newer ones.
     Open,
-    /// This node is in contact with an active controller, or may be and doesn't tell.
+    /// The node is in contact with an active controller, or may be and doesn't tell.
     AskNode(BrokerId),
     /// No node is in contact with an active controller.
     NoQuorum,

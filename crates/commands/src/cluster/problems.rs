@@ -16,6 +16,12 @@ const LAG_MAX: i64 = 1000;
 pub fn of_nodes(nodes: &[Node], voters: usize) -> Vec<String> {
     let mut problems: Vec<String> =
         nodes.iter().flat_map(|node| [state(node), cordon(node), offline(node)]).flatten().collect();
+    let is_absent = |node: &&Node| matches!(node.state, State::Down | State::Silent);
+    let absent =
+        nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
+    if voters > 2 && voters.checked_sub(absent.count()) == Some(voters / 2 + 1) {
+        problems.push(format!("only {} of {voters} controllers run: one more failure ends the quorum", voters / 2 + 1));
+    }
     if voters == 2 {
         problems.push("the cluster has two controllers, and needs both: add a third node".to_owned());
     }
@@ -51,6 +57,10 @@ fn state(node: &Node) -> Option<String> {
 fn cordon(node: &Node) -> Option<String> {
     let id = node.broker.id;
     (node.is_cordoned && !node.is_down()).then(|| {
+        // The metadata say that all log directories of a node have failed by cordoning them.
+        if node.offline > 0 {
+            return format!("node {id} is cordoned, or all its disks have failed: it gets no new partitions");
+        }
         format!(
             "node {id} is cordoned, so it gets no new partitions: finish its removal with `ottla cluster drain {id}`, \
              or end the cordon with `ottla cluster drain {id} --cancel`"
@@ -72,9 +82,10 @@ pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
     };
     let is_led = |partition: &Partition| partition.leader != BrokerId::NONE;
-    let remedy = match nodes.iter().any(|node| node.has_partitions && node.is_down()) {
+    let is_out = |node: &Node| node.replicas > 0 && (!node.has_partitions || node.state != State::Running);
+    let remedy = match nodes.iter().any(|node| node.has_partitions && node.state == State::Down) {
         true => "start the nodes that are down",
-        false if nodes.iter().any(|node| !node.has_partitions && node.replicas > 0) => "see the nodes above",
+        false if nodes.iter().any(is_out) => "see the nodes above",
         false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
     };
     let found = [
@@ -199,6 +210,8 @@ mod tests {
         assert_begin(&of_nodes(&nodes, 3), &expected);
         assert_begin(&of_nodes(&nodes[..1], 1), &[]);
         assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
+        let absent = Node { role: Some("controller"), ..Node::example(2, State::Down, 0) };
+        assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers run"]);
     }
 
     #[test]

@@ -39,7 +39,8 @@ pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
         "node {node} is now the only controller of the cluster {cluster}, which also had the nodes {}.\n\
          Its metadata ends with {} that the others may not have confirmed. Topics and settings that were changed last may be missing \
          or older: check them with `ottla topic list` and `ottla config describe`.\n\
-         Start the node now. Then restart the others with --join and its address: they keep their data.",
+         Start the node now. Then restart the others with --join and its address: they keep their data. Partitions with \
+         several replicas wait for all of them; if a node is gone for good, run `ottla cluster elect` afterwards.",
         lost_nodes.join(", "),
         plural(unconfirmed as u64, "change"),
     );

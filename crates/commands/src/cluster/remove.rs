@@ -43,8 +43,12 @@ pub async fn run(args: &Args, admin: &Admin, answers: &Answers, output: Output) 
         let hint = Some("`ottla cluster drain NODE` moves them to other nodes");
         return Err(Failure::failed(format!("node {id} has {held}, whose records would be lost")).with_hint(hint));
     }
-    if !node.is_fenced || !answers.is_silent(id) {
+    if !answers.is_silent(id) {
         return Err(running());
+    }
+    if !node.is_fenced {
+        let hint = Some("run the command again when `ottla cluster` shows the node as down");
+        return Err(Failure::failed(format!("node {id} doesn't answer, but its session has not ended")).with_hint(hint));
     }
     if let Some(voter) = voter {
         admin.remove_voter(id, voter.directory).await?;

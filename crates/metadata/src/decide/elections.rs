@@ -150,7 +150,7 @@ pub(super) fn after_fencing<'a>(rules: Rules<'a>, image: &'a Image, gone: Broker
     })
 }
 
-/// What the registration of a new process tells about the logs of its broker.
+/// The state of a broker's logs, as the registration of a new process tells it.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Restart {
     /// `true` if the previous process stopped in order.

@@ -17,7 +17,7 @@ const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 /// Returns the records with which a controller must begin to decide alone, after the majority of the quorum was lost.
 ///
 /// Logs may have leader epochs and producer ids that `image` doesn't know, so both skip ahead. Replicas that `image` has in sync may
-/// have fallen behind since, so leaders are elected by comparing the logs.
+/// have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = ReplicaDefaults::default();
     let rules = Rules::new(image, &defaults);
@@ -34,14 +34,9 @@ fn corrected(rules: &Rules<'_>, known: KnownPartition<'_>) -> PartitionRecord {
         partition_epoch: partition.partition_epoch.saturating_add(EPOCH_STEP),
         ..partition_record(known.topic, known.index, partition)
     };
-    if !rules.compares_logs(&partition.replicas) {
-        return record;
-    }
-    record.leader = BrokerId::NONE;
-    if rules.has_elr() {
-        let complete = partition.replicas.iter().copied().filter(|id| partition.had_all_records(*id));
-        (record.isr, record.eligible_leader_replicas) = (Vec::new(), None);
-        record.last_known_elr = Some(complete.collect());
+    if rules.compares_logs(&partition.replicas) {
+        (record.leader, record.isr) = (BrokerId::NONE, Vec::new());
+        (record.eligible_leader_replicas, record.last_known_elr) = (None, None);
     }
     record
 }

@@ -355,7 +355,8 @@ impl Image {
     /// leaders that lack the records committed meanwhile. The other way round is safe: for a leader that demands more
     /// replicas than the controller expects, the controller only knows fewer eligible leaders.
     pub fn exempts_adding_replicas(&self) -> bool {
-        let mut controllers = self.controllers().peekable();
+        // A registration can't be removed. That of a node which has left the quorum has no listeners.
+        let mut controllers = self.controllers().filter(|known| !known.end_points.is_empty()).peekable();
         controllers.peek().is_some() && controllers.all(|known| self.has_self_healing_controller(known.controller_id))
     }
 }

@@ -6,7 +6,7 @@
 //! | the present replicas include | the election waits for |
 //! |---|---|
 //! | an eligible leader that has lost nothing | nobody |
-//! | a last known eligible leader that claims to have lost nothing | all live replicas, and `min.insync.replicas` logs in all |
+//! | a last known eligible leader that claims to have lost nothing | all live replicas, and enough logs to confirm the claim |
 //! | neither | all replicas, because each may have committed records that the others have lost |
 //!
 //! A restored snapshot makes the claim, too. That is why other logs must confirm it, and why a log that supersedes it wins.
@@ -95,7 +95,7 @@ impl<'a> Comparison<'a> {
             return None;
         }
         let complete = self.best(is_complete);
-        let is_clean = is_certain || (complete.is_some() && self.confirms_claims(starting));
+        let is_clean = is_certain || complete.is_some_and(|claim| self.confirms(claim, starting));
         if !is_clean && !accepts_loss && self.absent().next().is_some() {
             return None;
         }
@@ -113,13 +113,17 @@ impl<'a> Comparison<'a> {
         self.rules.change(self.known, wanted)
     }
 
-    /// Returns whether enough other logs are present to show up a restored snapshot. Each committed record is in
-    /// `min.insync.replicas` logs, and fewer replicas could commit nothing anyway.
-    fn confirms_claims(&self, starting: &[BrokerId]) -> bool {
-        // A new, empty log says nothing about the records of the partition.
-        let compared = self.logs.iter().filter(|log| log.is_intact || log.end > Offset(0)).count();
-        // Without the feature, the metadata don't tell a clean stop from a crash.
-        let needed = if self.rules.has_elr() { self.rules.min_in_sync(self.known.topic) } else { 1 };
+    /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of replicas that
+    /// can have committed a record. Where a single replica commits, no number proves that, and only running nodes are awaited.
+    fn confirms(&self, claim: &ReplicaLog, starting: &[BrokerId]) -> bool {
+        // An empty log may lie on a new disk, so it confirms no records.
+        let compared = self.logs.iter().filter(|log| log.end > Offset(0) || claim.end == Offset(0)).count();
+        let needed = match self.rules.min_in_sync(self.known.topic) {
+            // Without the feature, the metadata don't tell a clean stop from a crash.
+            _ if !self.rules.has_elr() => 1,
+            ..=1 => 1,
+            min_in_sync => (self.known.partition.replicas.len() + 1).saturating_sub(min_in_sync).max(2),
+        };
         self.absent().next().is_none() || (compared >= needed && (compared > 1 || !self.lacks_any(starting)))
     }
 

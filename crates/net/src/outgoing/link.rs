@@ -22,7 +22,7 @@ use wire::{Message, Request};
 use super::address::Address;
 use super::backoff::Backoff;
 use super::connection::Connection;
-use super::error::{LinkError, LinkFailure};
+use super::error::{CallError, ConnectError, LinkError, LinkFailure};
 use super::greeting::Greeting;
 use super::options::ConnectOptions;
 use super::response_frame::ResponseFrame;
@@ -305,7 +305,14 @@ impl Connector {
 
     /// Records a failed attempt to connect, and logs the reason unless the attempt before failed for the same one.
     fn fail(&self, failure: LinkFailure) {
-        let (reason, mut is_news) = (failure.to_string(), false);
+        let reason = match &failure {
+            // The advice for clients would found a new cluster in the place of the node.
+            LinkFailure::Call(CallError::Connect(ConnectError::NobodyListens { address })) => {
+                format!("nobody listens at {address}")
+            }
+            failure => failure.to_string(),
+        };
+        let mut is_news = false;
         self.update(|status| is_news = status.fail(failure));
         if is_news {
             tracing::warn!(node = self.node, %reason, "no connection to a node");

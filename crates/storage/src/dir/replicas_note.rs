@@ -20,7 +20,7 @@ use crate::files;
 
 const NAME: &str = ".ottla-replicas";
 
-/// What a broker with replicas notes in a log directory for its next process.
+/// The note that a broker with replicas leaves in a log directory for its next process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasNote {
     /// The epoch of the broker's registration; -1 if the note vouches for nothing.

@@ -100,6 +100,20 @@ fn records_survive_a_recovery_from_a_controller_that_lagged() {
     assert_eq!(names.filter(|name| name.starts_with("moved-0") && name.ends_with("-stray")).count(), 1);
 }
 
+/// The node decides alone, and names no other one.
+#[test]
+fn the_last_node_serves_after_a_recovery_and_an_election() {
+    let mut cluster = Cluster::start(Access::Open, &[]);
+    cluster.kill(&[1, 2, 3]);
+    let mut recover = Command::new(OTTLA);
+    output_of(recover.args(["cluster", "recover", "--yes", "--data"]).arg(cluster.node(1).data_dir()), b"");
+    cluster.restart(&[1]);
+    until_waiting(&cluster, "3 partitions wait for nodes 2, 3");
+    cluster.until("all get leaders", &["cluster", "elect"], |_| true);
+    cluster.ottla(&["topic", "alter", TOPIC, "--set", "min.insync.replicas=1"]);
+    cluster.assert_works();
+}
+
 /// Starts a controller and the three [`BROKERS`], all of which can fail while it decides.
 fn with_separate_controller() -> Cluster {
     let mut cluster = Cluster::empty(Access::Open);

@@ -85,6 +85,7 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
         ("elr 2 last 1", [LONG, SHORT, "down"], "isr 0 leader 0 elr 2"),
         ("elr 2 last 1", ["down", SHORT, "down"], "isr - leader - elr 2 last 1"),
         ("elr 2 last 1", [NEW_DISK, SHORT, "down"], "isr - leader - elr 2 last 1"),
+        ("elr 2 last 1", ["end 0 intact", SHORT, "down"], "isr - leader - elr 2 last 1"),
         ("last 1", [SHORT, SHORT, "silent"], "isr - leader - last 1"),
         ("last 1", [NEW_DISK, LONG, NEW_DISK], "isr 1 leader 1"),
         // After a power failure, each absent replica may have more.
@@ -207,6 +208,6 @@ fn after_a_lost_quorum_epochs_and_producer_ids_skip_ahead_and_logs_are_compared(
     let image = with_elr(&cluster("on 0,1,2 isr 0 leader 0 elr 2", &[]));
     let image = after(&image, after_lost_quorum(&image));
     let partition = &image.topic("t").unwrap().partitions[0];
-    assert_eq!(described(partition), "on 0,1,2 isr - leader - last 0,2 @1000004/1000009");
+    assert_eq!(described(partition), "on 0,1,2 isr - leader - @1000004/1000009");
     assert_eq!(image.next_producer_id().0, 1_000_000_000);
 }
