@@ -56,7 +56,10 @@ pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failu
     }
     let text = match leaderless.len() {
         0 => "every partition has a leader".to_owned(),
-        _ => format!("elected the leaders of {}", plural(elected.len() as u64, "partition")),
+        _ => format!(
+            "elected the leaders of {}; records that only absent nodes had are missing",
+            plural(elected.len() as u64, "partition")
+        ),
     };
     output.line(&text, &json!({"elected": elected, "without_leader": refused}))?;
     let Some(first) = refused.first() else { return Ok(()) };

@@ -76,7 +76,9 @@ fn offline(node: &Node) -> Option<String> {
 
 /// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
 pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
-    let runs = |id: &BrokerId| nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && !node.is_down());
+    let runs = |id: &BrokerId| {
+        nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == State::Running)
+    };
     let all_run = |partition: &Partition| partition.replicas.iter().all(runs);
     let count = |is_counted: &dyn Fn(&Partition) -> bool| {
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()

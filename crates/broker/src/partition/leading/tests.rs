@@ -268,8 +268,18 @@ fn replicas_that_are_being_added_count_unless_all_controllers_leave_them_out() {
         for (id, level) in (0..).zip(levels) {
             let range =
                 FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: *level };
-            let controller =
-                RegisterControllerRecord { controller_id: BrokerId(id), features: vec![range], ..Default::default() };
+            let end_points = vec![metadata::Endpoint {
+                listener: "CONTROLLER".into(),
+                host: "node".into(),
+                port: 9093,
+                security_protocol: metadata::SecurityProtocol::Plaintext,
+            }];
+            let controller = RegisterControllerRecord {
+                controller_id: BrokerId(id),
+                end_points,
+                features: vec![range],
+                ..Default::default()
+            };
             image.apply(&controller.into()).unwrap();
         }
         let assignment = &image.topic("t").unwrap().partitions[0];
