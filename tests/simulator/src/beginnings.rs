@@ -1,8 +1,12 @@
 //! The ways in which empty nodes become a cluster.
 
+use std::time::Duration;
+
+use quorum::Status;
 use record::BrokerId;
 
 use crate::machine::{Settings, empty_disk};
+use crate::membership::address_of;
 use crate::operation::Operation;
 use crate::packet::Node;
 use crate::truth::Violation;
@@ -45,6 +49,10 @@ fn grow_beside_dead_node(world: &mut World) -> Result<(), Violation> {
     world.wait_up_to(12_000)?;
     let third = world.add(empty_disk(), Settings { join: vec![1], ..Settings::default() });
     world.until(|world| world.serves(third))?;
+    world.watch(Duration::from_secs(2), |world| {
+        let votes = |(_, status): (Node, Status)| status.voters.iter().any(|voter| address_of(&voter.member) == 2);
+        if world.quorum().is_some_and(votes) { Err("the dead node 2 has got a vote".to_owned()) } else { Ok(()) }
+    })?;
     world.resume(2);
     Ok(())
 }

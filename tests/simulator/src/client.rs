@@ -220,6 +220,11 @@ impl Client {
         self.records.retain(|(key, ..)| *key != partition);
     }
 
+    /// Stops waiting for the responses to the records written so far.
+    pub(crate) fn abandon_writes(&mut self) {
+        self.open.retain(|_, wish| !matches!(wish, Wish::Write(_)));
+    }
+
     /// Forgets all answers of controllers, because one continues alone and may lack decisions.
     pub(crate) fn forget_decisions(&mut self) {
         self.open.retain(|_, wish| matches!(wish, Wish::Write(_)));

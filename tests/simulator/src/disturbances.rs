@@ -15,11 +15,11 @@ use crate::truth::Violation;
 use crate::world::World;
 
 /// The duration of a storm of requests.
-const STORM: Duration = Duration::from_secs(8);
+const STORM: Duration = Duration::from_secs(10);
 /// The number of clients in a storm. Each has one request under way.
 const CLIENTS: usize = 8;
 
-/// Keeps the active controller busy. It must stay active, and fence nobody.
+/// Keeps the active controller busy. All nodes must keep following it, and it must fence nobody.
 pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
     let (active, before) = world.quorum().expect("a healthy cluster has an active controller");
     // Each decision would be a sign of life for the other controllers.
@@ -29,8 +29,10 @@ pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
         let request = Request::Controller(ControllerRequest::Change(Intent::CreateTopics(validation)));
         let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controlling.backlog());
         world.send(CLIENT, vec![(active, Packet::Request(0, request)); CLIENTS.saturating_sub(backlog)]);
-        if world.quorum().is_none_or(|(_, status)| status.epoch != before.epoch) {
-            return Err(format!("requests of clients have deposed the controller on node {active}"));
+        let mut controllers =
+            world.machines.values().filter_map(|machine| machine.process.as_ref()?.controller.as_ref());
+        if controllers.any(|one| (one.quorum().leader(), one.quorum().epoch()) != (before.leader, before.epoch)) {
+            return Err(format!("a voter has given up the busy controller on node {active}"));
         }
         fences_nobody(world, None)
     })

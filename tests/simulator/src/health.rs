@@ -118,6 +118,7 @@ impl World {
         let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
         self.client.check_topics(&image)?;
         self.check_consumers()?;
+        self.client.abandon_writes();
         let (before, mut written) = (self.client.written, 0);
         for (key, topic, partition) in partitions(&image) {
             if self.is_damaged(&image, key, partition) {

@@ -11,6 +11,7 @@ use record::Uuid;
 use crate::controlling;
 use crate::membership::address_of;
 use crate::packet::{Greeting, Node, Outbox, Packet, Request, Response};
+use crate::planted::{self, Rule};
 use crate::process::{Calls, Exit};
 
 /// The time between two calls by a node without a leader.
@@ -90,7 +91,10 @@ impl Introducer {
         if let Some(greeting) = greeting.filter(|greeting| greeting.cluster == self.cluster) {
             self.meet(controller, &greeting.roster)?;
             self.callers.insert(from);
-            controller.quorum_mut().send_heartbeats();
+            // A caller that misses its leader gets a heartbeat, which makes up for late ticks.
+            if !planted::is_broken(Rule::TicksWaitForNoRequest) {
+                controller.quorum_mut().send_heartbeats();
+            }
         }
         let state = NodeState::Member { cluster: self.cluster, gives_ids: true };
         let own = Greeting { cluster: self.cluster, roster: Box::new(self.roster(controller)) };

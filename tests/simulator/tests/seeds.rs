@@ -77,7 +77,7 @@ fn first_seed(rule: Rule) -> u64 {
         Rule::PromisesAreOnDisk => 4,
         Rule::OnlyTheActiveControllerServesTheLog | Rule::ForgottenBrokersRegisterAgain => 24,
         Rule::FetchesBelongToOneEpoch => 62,
-        Rule::ALostDirectoryMakesANewMember => 130,
+        Rule::ALostDirectoryMakesANewMember => 222,
     }
 }
 

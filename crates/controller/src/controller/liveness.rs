@@ -7,6 +7,7 @@ use metadata::decide::ReplaceSuspects;
 use metadata::{Intent, LogEnd, Reply};
 use quorum::{Message, StepError};
 use record::BrokerId;
+use record::planted::{self, Bug};
 
 use super::{Controller, Effects, Now, TICK, check_epoch};
 use crate::probe::{self, Probe, ProbeTarget};
@@ -41,7 +42,9 @@ impl Controller {
     pub fn receive(&mut self, message: Message, now: Now) -> Result<(), StepError> {
         let sender = message.from().node;
         self.suspicions.heard(sender, now.monotonic);
-        if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender) {
+        if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender)
+            && !planted::is(Bug::FormerLeaderStaysSilent)
+        {
             *heard_at = now.monotonic;
         }
         if self.quorum.shows_resignation(&message) {
