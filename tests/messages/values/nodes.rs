@@ -89,6 +89,7 @@ structs! {
     report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
     report_logs::ReportedLog<'static> {
         topic_id, partition_index, leader_epoch, log_start_offset, log_end_offset, high_watermark, epochs, is_intact,
+        is_damaged,
     }
     report_logs::ReportedEpoch { epoch, start_offset }
     report_logs::ReportLogsResponse { throttle_time_ms, error_code }

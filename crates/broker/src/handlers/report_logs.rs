@@ -36,5 +36,6 @@ fn replica_log(request: &ReportLogsRequest<'_>, log: &ReportedLog<'_>) -> Replic
         high_watermark: Offset(log.high_watermark),
         epochs: log.epochs.iter().take(ReplicaLog::EPOCHS_MAX).map(range).collect(),
         is_intact: log.is_intact,
+        is_damaged: log.is_damaged,
     }
 }

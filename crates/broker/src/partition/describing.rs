@@ -20,6 +20,7 @@ impl Partition {
                 .map(|(epoch, start)| EpochRange { epoch, start })
                 .collect(),
             is_intact,
+            is_damaged: !log.damage().is_empty(),
         });
         described.ok()
     }

@@ -87,5 +87,6 @@ fn reported(((topic_id, index), log): ((TopicId, PartitionIndex), &ReplicaLog)) 
         high_watermark: log.high_watermark.0,
         epochs: epochs.collect(),
         is_intact: log.is_intact,
+        is_damaged: log.is_damaged,
     }
 }

@@ -64,7 +64,9 @@ pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Optio
     }
     let second = fit[1..].iter().min_by_key(|learner| preference(learner, voters.iter().chain([best])));
     match (voters.len(), second) {
-        (1, Some(second)) => Some(Step::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() }),
+        (1, Some(second)) if best.can_exchange && second.can_exchange => {
+            Some(Step::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() })
+        }
         (1, None) if !(best.is_named && named == 2) => None,
         _ => has_majority(voters.iter().chain([best])).then(|| Step::One(Change::AddVoter(best.member.clone()))),
     }

@@ -101,7 +101,13 @@ impl<'a> Comparison<'a> {
         }
         let first = complete.or_else(|| self.best(|log| self.had_all_records(log.broker)));
         let first = first.or_else(|| self.best(|_| true))?;
-        let leader = self.best(|log| log.supersedes(first)).unwrap_or(first);
+        let longest = self.best(|log| log.supersedes(first)).unwrap_or(first);
+        // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the committed records.
+        let can_replace = |log: &ReplicaLog| {
+            let had_them = if is_clean { is_complete(log) } else { self.had_all_records(log.broker) };
+            longest.is_damaged && !log.is_damaged && had_them && log.end >= longest.high_watermark
+        };
+        let leader = self.best(can_replace).unwrap_or(longest);
         // A shorter log may lack only records that were never committed, but it may also be a restored snapshot.
         let lacks_records = |log: &&&ReplicaLog| !log.is_intact || leader.supersedes(log);
         let wanted = Wanted {

@@ -25,6 +25,8 @@ pub struct ReplicaLog {
     pub epochs: Vec<EpochRange>,
     /// `true` if the broker knows of no loss of records since the replica was in sync. A restored snapshot of a disk says so, too.
     pub is_intact: bool,
+    /// `true` if the log has damaged records, at which consumers stop until they are repaired.
+    pub is_damaged: bool,
 }
 
 /// The records of one leader epoch in a log. They end where the next epoch begins, or with the log.

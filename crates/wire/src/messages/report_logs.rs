@@ -36,6 +36,8 @@ pub struct ReportedLog<'a> {
     pub epochs: Array<'a, ReportedEpoch>,
     /// `true` if the broker knows of no loss of records since the replica was in sync.
     pub is_intact: bool,
+    /// `true` if the log has damaged records, at which consumers stop until they are repaired.
+    pub is_damaged: bool,
 }
 
 /// The beginning of a leader epoch in a log.

@@ -94,6 +94,10 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
         ("last 1,2", [LONG_DOUBTFUL, SHORT_DOUBTFUL, NEW_DISK], "isr 0 leader 0 recovers"),
         ("", [NEW_DISK, SHORT_DOUBTFUL, LONG_DOUBTFUL], "isr 2 leader 2 recovers"),
         ("", [SHORT_DOUBTFUL, "start 50 end 50", NEW_DISK], "isr 1 leader 1 recovers"),
+        // A damaged log leads only if no whole one has its committed records.
+        ("last 0,1", ["e1@0 end 11 hw 10 damaged", SHORT_DOUBTFUL, SHORT], "isr 1 leader 1 recovers"),
+        ("last 0,1", ["e1@0 end 11 hw 10 damaged intact", SHORT, "down"], "isr 1 leader 1 last 0"),
+        ("last 0,1", ["e1@0 end 11 hw 11 damaged intact", SHORT, "down"], "isr 0 leader 0"),
         // The later epoch of broker 0 was never committed, and offset 10 of epoch 1 may have been.
         ("last 1,2", ["e1@0 e2@10 end 15 intact", "e1@0 end 11 intact", "down"], "isr 1 leader 1 last 2"),
         ("last 1,2", ["e1@0 e2@10 end 15", "e1@0 end 11", SHORT_DOUBTFUL], "isr 1 leader 1 recovers"),

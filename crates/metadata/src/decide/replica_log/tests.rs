@@ -22,6 +22,7 @@ pub(in crate::decide) fn log(broker: i32, text: &str) -> ReplicaLog {
         high_watermark: offset("hw"),
         epochs: text.split_whitespace().rev().filter_map(range).collect(),
         is_intact: text.contains("intact"),
+        is_damaged: text.contains("damaged"),
     }
 }
 
