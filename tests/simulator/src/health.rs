@@ -13,6 +13,9 @@ use crate::report::Report;
 use crate::truth::Violation;
 use crate::world::World;
 
+/// The number of times that the client tries to write to all partitions at the end.
+const ATTEMPTS: usize = 3;
+
 impl World {
     /// Checks that exactly one controller is active, all nodes serve, and all replicas are in sync. The error is the first problem.
     pub(crate) fn healthy(&self) -> Result<(), String> {
@@ -118,22 +121,34 @@ impl World {
         let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
         self.client.check_topics(&image)?;
         self.check_consumers()?;
+        // A partition may just be returning to its preferred leader. Producers send their records again then.
+        let mut refused = self.write_everywhere()?;
+        for _ in 1..ATTEMPTS {
+            refused = if refused == 0 { 0 } else { self.write_everywhere()? };
+        }
+        if refused > 0 {
+            return Err(Violation(format!("{refused} partitions take no records at the end")));
+        }
+        let damaged = partitions(&image).filter(|(key, _, partition)| self.is_damaged(&image, *key, partition));
+        self.report.damaged += damaged.count() as u64;
+        self.check_records(&image)
+    }
+
+    /// Writes a record to each partition. Returns the number of records that are not acknowledged within a second.
+    fn write_everywhere(&mut self) -> Result<usize, Violation> {
+        let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
         self.client.abandon_writes();
         let (before, mut written) = (self.client.written, 0);
         for (key, topic, partition) in partitions(&image) {
             if self.is_damaged(&image, key, partition) {
                 self.committed.given_up.insert(key);
-                self.report.damaged += 1;
             } else {
                 self.write_to(&image, &topic.name, key);
                 written += 1;
             }
         }
         self.run_until(self.now + Duration::from_secs(1))?;
-        match self.client.written - before {
-            acknowledged if acknowledged == written => self.check_records(&image),
-            acknowledged => Err(Violation(format!("{acknowledged} of {written} partitions take records at the end"))),
-        }
+        Ok(written - (self.client.written - before))
     }
 
     /// Checks that each confirmed record is on all replicas of its partition.

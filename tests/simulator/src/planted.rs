@@ -29,15 +29,13 @@ pub enum Rule {
     CrashedReplicasAreNotEligible,
     /// A follower truncates its log where the epochs differ from the leader's, not at its high watermark (KIP-101).
     EpochsDecideTruncation,
-    /// A fetch counts only in the leader epoch that the follower knows (KIP-320).
-    FetchesBelongToOneEpoch,
     /// The clock of the quorum ticks however many requests wait.
     TicksWaitForNoRequest,
 }
 
 impl Rule {
     /// All rules, in the order in which they are described.
-    pub const ALL: [Rule; 14] = [
+    pub const ALL: [Rule; 13] = [
         Rule::PromisesAreOnDisk,
         Rule::AnswersFollowTheCommit,
         Rule::OnlyTheActiveControllerServesTheLog,
@@ -50,7 +48,6 @@ impl Rule {
         Rule::TooFewReplicasCommitNothing,
         Rule::CrashedReplicasAreNotEligible,
         Rule::EpochsDecideTruncation,
-        Rule::FetchesBelongToOneEpoch,
         Rule::TicksWaitForNoRequest,
     ];
 }

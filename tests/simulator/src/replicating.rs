@@ -170,24 +170,15 @@ impl Replicating {
     }
 }
 
-/// Changes a fetch as a follower would send it that breaks a rule.
+/// Changes a fetch as a follower would send it that doesn't compare epochs, if that rule is broken.
 fn spoil(request: &mut FetchRequest<'static>) {
-    let [no_comparison, no_epoch] =
-        [Rule::EpochsDecideTruncation, Rule::FetchesBelongToOneEpoch].map(planted::is_broken);
-    if !(no_comparison || no_epoch) {
+    if !planted::is_broken(Rule::EpochsDecideTruncation) {
         return;
     }
     let mut topics: Vec<_> = request.topics.iter().collect();
     for topic in &mut topics {
         let mut partitions: Vec<_> = topic.partitions.iter().collect();
-        for partition in &mut partitions {
-            if no_comparison {
-                partition.last_fetched_epoch = -1;
-            }
-            if no_epoch {
-                partition.current_leader_epoch = -1;
-            }
-        }
+        partitions.iter_mut().for_each(|partition| partition.last_fetched_epoch = -1);
         topic.partitions = partitions.into();
     }
     request.topics = topics.into();

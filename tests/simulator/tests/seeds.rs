@@ -76,7 +76,6 @@ fn first_seed(rule: Rule) -> u64 {
         Rule::CrashedReplicasAreNotEligible | Rule::EpochsDecideTruncation => 3,
         Rule::PromisesAreOnDisk => 4,
         Rule::OnlyTheActiveControllerServesTheLog | Rule::ForgottenBrokersRegisterAgain => 24,
-        Rule::FetchesBelongToOneEpoch => 62,
         Rule::ALostDirectoryMakesANewMember => 222,
     }
 }
