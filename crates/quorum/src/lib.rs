@@ -43,7 +43,7 @@ pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RecoverError,
 pub use member::{MemberId, is_same_place};
 pub use message::Message;
 pub use node::{Committed, Progress, Quorum};
-pub use open::{Options, Start, VOTERS_MAX};
+pub use open::{Options, Start, VOTERS_MAX, has_member};
 pub use recover::{Recovered, begin_anew, recover};
 pub use roster::{Roster, Verdict};
 pub use status::{Replica, Standing, Status};

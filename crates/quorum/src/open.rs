@@ -126,6 +126,12 @@ impl Quorum {
     }
 }
 
+/// Returns whether the directory of cluster metadata `dir` has a member, in this format or an earlier one. A first start that was
+/// interrupted leaves other files without one.
+pub fn has_member(disk: &Disk, dir: &Path) -> std::io::Result<bool> {
+    Ok(disk.exists(&dir.join(STATE))? || disk.exists(&dir.join(format1::SNAPSHOT))?)
+}
+
 /// The files of one member in its directory of cluster metadata.
 pub(crate) struct Files<'a> {
     disk: &'a Disk,

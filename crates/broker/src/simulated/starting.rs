@@ -91,7 +91,7 @@ impl StartingNode {
             stored,
             data_dir: dir.display().to_string(),
             node_id: config.cluster.node_id,
-            directory: stored_id.filter(|_| stored.is_some() && !has_begun).unwrap_or_else(|| random_id(&rng)),
+            directory: identity::unused_id(&disk, dir)?.unwrap_or_else(|| random_id(&rng)),
             roles: config.cluster.roles,
             named: config.cluster.named.iter().map(named).collect(),
         };

@@ -117,8 +117,7 @@ pub fn find(search: Search<'_>) -> Result<Beginning, StartError> {
         stored,
         data_dir: config.metadata_dir.display().to_string(),
         node_id: config.cluster.node_id,
-        // The cluster has taken the node under this id, but the node was interrupted before it had any metadata.
-        directory: stored_id.filter(|_| stored.is_some() && !has_begun).unwrap_or_else(|| random_id(&Rng::os())),
+        directory: identity::unused_id(search.disk, &config.metadata_dir)?.unwrap_or_else(|| random_id(&Rng::os())),
         roles: config.cluster.roles,
         named: named_nodes(config, &own),
     };

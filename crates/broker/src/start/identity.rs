@@ -264,6 +264,14 @@ pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     }
 }
 
+/// Returns the id under which a cluster has taken the node with the directory `dir`, if the node was interrupted before it became a
+/// member of the quorum. The leader sends the metadata to that id.
+pub fn unused_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError> {
+    let path = dir.join(METADATA);
+    let has_member = quorum::has_member(disk, &path).map_err(|source| io_error(&path, source))?;
+    if has_member || membership(disk, dir)?.is_none() { Ok(None) } else { stored_id(disk, dir) }
+}
+
 /// Creates the directory for the metadata log in `dir`, still empty. From now on `dir` counts as Ottla's, and [`membership`] tells
 /// which cluster it belongs to.
 pub fn begin(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {

@@ -33,7 +33,10 @@ pub struct Args {
 pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
     let question = "The other controllers lose their votes, and changes that only they had are gone. Continue?";
     confirm(args.yes, question, "nothing was changed")?;
-    let Recovered { node, cluster, lost, unconfirmed } = recover(&args.data).map_err(Failure::failed)?;
+    let Recovered { node, cluster, mut lost, unconfirmed } = recover(&args.data).map_err(Failure::failed)?;
+    // A node is a member once more for each disk that it has lost.
+    lost.sort_unstable();
+    lost.dedup();
     let lost_nodes: Vec<String> = lost.iter().map(ToString::to_string).collect();
     let text = format!(
         "node {node} is now the only controller of the cluster {cluster}, which also had the nodes {}.\n\

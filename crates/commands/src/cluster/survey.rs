@@ -214,7 +214,9 @@ fn outage(answers: &Answers) -> String {
             voters / 2 + 1,
             plural(voters as u64, "controller")
         ),
-        false => "Check that the controllers run and can reach each other, and read their logs".to_owned(),
+        false => "Check that the controllers run and can reach each other, and read their logs. If most of them \
+                  have lost their disks, see `ottla cluster recover --help`"
+            .to_owned(),
     };
     format!("the cluster has no quorum, so leaders, topics and settings can't change.{silent} {age}. {remedy}")
 }
