@@ -15,6 +15,7 @@
 //! in Kafka's format, with its base offset, epoch and timestamp. The metadata log consists of these batches alone, so it has equal
 //! bytes on all members. [`Quorum::committed_from`] returns them to a caller that stores the metadata log for others to read.
 
+mod awaited;
 mod change;
 mod codec;
 mod error;

@@ -37,6 +37,7 @@ impl Quorum {
         }
         if theirs.standing.applied > self.applied().position.index {
             theirs.members().for_each(|member| self.adopt(member));
+            self.awaited.note(theirs.standing.applied);
         }
         match self.address_of(MemberId::from(&theirs.own)) {
             Some(known) if is_same_place(known, &theirs.own) => self.presence.notice(MemberId::from(&theirs.own)),
@@ -73,7 +74,7 @@ impl Quorum {
         let is_of_candidate = matches!(inner.msg_type, MsgRequestVote | MsgRequestPreVote);
         // The log of a sole voter and that of another leader may have different entries with equal terms.
         let is_foreign = (is_of_leader || is_of_candidate) && self.votes_alone();
-        if is_foreign || (is_of_candidate && inner.index < self.committed_elsewhere) {
+        if is_foreign || (is_of_candidate && inner.index < self.index_of_candidates()) {
             return Err(StepError::NoVoter(sender));
         }
         let leads = is_of_leader && inner.term >= self.engine.raft.term;
@@ -110,9 +111,14 @@ impl Quorum {
             (leads || self.is_addressed) && self.listed(MemberId::from(&*self.member)).is_some_and(is_listed);
     }
 
-    /// Returns whether this member must not ask for votes, because it lacks a committed change of the voters.
+    /// Returns whether this member must not ask for votes, because it lacks a committed entry.
     pub(crate) fn is_held_back(&self) -> bool {
-        self.engine.raft.raft_log.last_index() < self.committed_elsewhere
+        self.engine.raft.raft_log.last_index() < self.index_of_candidates()
+    }
+
+    /// Returns the index that the log of a candidate must reach.
+    fn index_of_candidates(&self) -> u64 {
+        self.committed_elsewhere.max(self.awaited.index())
     }
 
     /// Returns `member` with the endpoints at which this node reaches it; `None` if it is no member.
@@ -134,7 +140,7 @@ impl Quorum {
     /// could otherwise elect each other by a list of voters that no longer counts.
     fn hold_back(&mut self, index: u64) {
         self.committed_elsewhere = self.committed_elsewhere.max(index);
-        if self.is_held_back() {
+        if self.engine.raft.raft_log.last_index() < self.committed_elsewhere {
             self.step_down();
         }
     }

@@ -12,6 +12,7 @@ use raft::eraftpb::{self, Entry, EntryType, HardState, MessageType};
 use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
+use crate::awaited::AwaitedEntry;
 use crate::change::{self, Change};
 use crate::error::{ChangeError, ProposeError, QuorumError, StepError, is_full};
 use crate::journal::{Journal, Update};
@@ -48,6 +49,7 @@ pub struct Quorum {
     pub(crate) presence: Presence,
     /// The index of a change of the voters that other members have committed; 0 if none is known.
     pub(crate) committed_elsewhere: u64,
+    pub(crate) awaited: AwaitedEntry,
     /// `true` if this member was the leader after the last turn.
     pub(crate) has_led: bool,
     /// `true` once a leader has sent a message to the present address of this process.
@@ -274,6 +276,7 @@ impl Quorum {
     /// ticks.
     pub fn tick(&mut self) {
         self.presence.tick();
+        self.awaited.tick();
         self.engine.tick();
     }
 

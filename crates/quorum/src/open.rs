@@ -247,6 +247,7 @@ impl Files<'_> {
             named_voters: options.named_voters.clone(),
             presence: Default::default(),
             committed_elsewhere: 0,
+            awaited: Default::default(),
             has_led: false,
             is_addressed: false,
             is_settled: false,

@@ -165,6 +165,26 @@ fn restored_voters_do_not_elect_each_other_by_an_old_list() {
 }
 
 #[test]
+fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() {
+    let mut network = Network::of_three();
+    let backups = [2, 3].map(|node| (node, network.disks[&node].fork_after_process_crash()));
+    network.commit(1);
+    let current = roster(&network.nodes[&1]);
+    network.silent.extend([1]);
+    for (node, disk) in backups {
+        network.nodes.insert(node, open_with(&disk, &options(node, Start::Join), 99).unwrap());
+        network.disks.insert(node, disk);
+        network.node(node).meet(&current);
+    }
+    let has_other_leader = |network: &Network| [2, 3].iter().any(|node| network.nodes[node].is_leader());
+    network.tick(90);
+    assert!(!has_other_leader(&network));
+    // The node never answers, so the others go on in the end.
+    network.tick(100);
+    assert!(has_other_leader(&network));
+}
+
+#[test]
 fn a_sole_voter_takes_nothing_from_another_leader() {
     let mut network = Network::new();
     let backup = network.disks[&1].fork_after_process_crash();
