@@ -79,6 +79,23 @@ enum SlotState {
 struct KnownCluster {
     brokers: HashMap<BrokerId, Address>,
     topics: HashMap<String, Arc<Topic>>,
+    /// The address that gets the requests for any broker, as long as a broker has it.
+    preferred: Option<Address>,
+}
+
+impl KnownCluster {
+    /// Returns the addresses of all brokers, the preferred one first.
+    fn addresses(&self) -> Vec<Address> {
+        let mut addresses: Vec<Address> = self.brokers.values().cloned().collect();
+        addresses.sort_by_key(|address| Some(address) != self.preferred.as_ref());
+        addresses
+    }
+
+    /// Prefers the broker that a `random` number chooses.
+    fn prefer_any(&mut self, random: u64) {
+        let index = (random as usize).checked_rem(self.brokers.len()).unwrap_or(0);
+        self.preferred = self.brokers.values().nth(index).cloned();
+    }
 }
 
 impl Client {
@@ -290,7 +307,11 @@ impl Client {
     }
 
     /// Returns the length of the pause before a retry. `tries` is the number of earlier retries.
+    ///
+    /// From then on, requests for any broker go to one that is chosen anew. A broker that is cut off from its cluster still
+    /// responds, with outdated leaders and without producer ids.
     pub(crate) fn next_pause(&self, tries: u32) -> Duration {
+        self.known().prefer_any(self.rng().next_u64());
         let config = self.config();
         let backoff = Backoff { first: config.retry_backoff, max: config.retry_backoff_max };
         backoff.pause(tries, self.rng().next_u64())
@@ -334,17 +355,21 @@ impl Client {
         self.known().brokers.get(&id).cloned().ok_or(ConnectError::UnknownBroker { id: id.0 })
     }
 
-    /// Returns a connection to any broker that can be reached. Tries the known brokers first, then the bootstrap addresses.
+    /// Returns a connection to any broker that can be reached. Tries the one that was used last, the other known ones, and
+    /// then the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Arc<Connection>, ConnectError> {
         if let Some(address) = &self.pinned {
             return self.connection(address, Purpose::Requests).await;
         }
-        let mut addresses: Vec<Address> = self.known().brokers.values().cloned().collect();
+        let mut addresses = self.known().addresses();
         addresses.extend(self.shared.bootstrap.iter().cloned());
         let mut first_error = None;
         for address in &addresses {
             match self.connection(address, Purpose::Requests).await {
-                Ok(connection) => return Ok(connection),
+                Ok(connection) => {
+                    self.known().preferred = Some(address.clone());
+                    return Ok(connection);
+                }
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }
