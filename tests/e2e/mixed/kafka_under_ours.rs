@@ -48,7 +48,7 @@ fn nodes_of_both_kinds_go_and_come_back() {
     let Some(mut kafka) = KafkaNode::broker(&cluster, KAFKA, &quorum, &[]) else { return };
     until_kafka_serves(&ours);
     let topic = unique("kept");
-    output_of(&mut ottla(&ours, &["topic", "create", &topic, "--partitions", "8"]), b"");
+    output_of(&mut ottla(&ours, &["topic", "create", &topic, "--partitions", "8", "--replication-factor", "1"]), b"");
     produce(&ours, &topic, 0..1_000);
 
     kafka.kill();

@@ -1,13 +1,15 @@
 //! A broker of Ottla works under the controllers of an unmodified Apache Kafka.
 
 use std::process::Output;
+use std::time::Instant;
 
 use super::apache::{KafkaNode, ask, run_tool};
 use super::moving_leaders::leaderships_go_to_and_fro;
 use super::{MANY_CHECKPOINTS, is_down, lines_in, produce, serves, share_the_work};
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, NEEDS_OPERATOR, serve, unique, unused_address};
+use crate::harness::{Broker, NEEDS_OPERATOR, PATIENCE, serve, unique, unused_address};
+use crate::raw::Connection;
 use crate::replicas::{Nodes, SETTINGS};
 use crate::tools::{output_of, run};
 
@@ -64,6 +66,10 @@ fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     let (ours, kafkas) = (nodes.node(2), nodes.node(1));
     share_the_work(&nodes, ours, kafkas);
     let single = nodes.create("single", &["--partitions", "1", "--replication-factor", "1"]);
+    let begun = Instant::now();
+    while !Connection::open(kafkas).topics().contains(&single) {
+        assert!(begun.elapsed() < PATIENCE, "Apache Kafka's broker does not know {single}");
+    }
     let raised = run(&mut ottla(ours, &["topic", "replicas", "2", &single]), b"");
     let said = String::from_utf8(raised.stderr).unwrap();
     assert!(raised.status.success() && said.contains("1 partition may refuse records with acks=all"), "{said}");

@@ -29,6 +29,8 @@ use crate::partition::{Partition, WaiterId, Waiters};
 
 /// The offset in a DeleteRecords request that stands for the high watermark at the time of the deletion.
 const HIGH_WATERMARK: i64 = -1;
+/// The time between two looks at the live brokers. The fencing of one that is out of sync changes no partition, so it wakes nobody.
+const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Deletes the records below the requested offsets. Runs on a pool thread, because the new log start offsets have to be on disk
 /// before the response.
@@ -152,10 +154,17 @@ impl Deletion {
     /// Waits until all replicas on live brokers have deleted the records, or until `deadline`.
     async fn wait_for_followers(&mut self, node: &Node, deadline: Instant) {
         let (Some(partition), Ok(start)) = (&self.partition, self.result) else { return };
-        if partition.start_waiters().is_some() {
-            let deleted = DeletedByAll { partition, node, start, waiter: None };
-            self.result = tokio::time::timeout_at(deadline, deleted).await.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
+        if partition.start_waiters().is_none() {
+            return;
         }
+        self.result = loop {
+            let deleted = DeletedByAll { partition, node, start, waiter: None };
+            match tokio::time::timeout_at(deadline.min(Instant::now() + LOOK_AGAIN), deleted).await {
+                Ok(result) => break result,
+                Err(_) if Instant::now() >= deadline => break Err(ErrorCode::REQUEST_TIMED_OUT),
+                Err(_) => {}
+            }
+        };
     }
 
     fn response(&self) -> DeleteRecordsPartitionResult {
