@@ -140,6 +140,10 @@ impl Side {
             (subject.cluster(), "CLUSTER"),
         ];
         own.extend(addresses.iter().map(port));
+        if addresses.len() > 1 {
+            // Chance decides which node wins the first election.
+            own.extend((1..=addresses.len()).map(|id| (format!("Local controller {id}"), "Local controller ACTIVE")));
+        }
         let places = vec![
             ("$B", format!("--bootstrap-server {address}")),
             ("$ADDRESS", address.to_owned()),
