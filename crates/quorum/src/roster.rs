@@ -65,7 +65,10 @@ impl Roster {
             return if self.is_copy_of(theirs) { Verdict::Copy } else { Verdict::Current };
         }
         let Some(listed) = theirs.member(self.id()) else {
-            let is_forgotten = theirs.standing.is_active && !self.has_outlived(theirs) && self.is_left_behind(theirs);
+            // A sole voter would elect itself, so it can't wait until the others have a leader.
+            let is_replaced = self.votes_alone() && theirs.members().any(|member| member.node == self.own.node);
+            let is_forgotten =
+                (theirs.standing.is_active || is_replaced) && !self.has_outlived(theirs) && self.is_left_behind(theirs);
             return if is_forgotten { Verdict::Forgotten } else { Verdict::Current };
         };
         let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;

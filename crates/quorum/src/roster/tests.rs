@@ -41,7 +41,7 @@ fn the_side_that_went_back_in_time_gives_way() {
         ("that has run long", "1|1||1..900|leads", "2|1 2 3||9..20|leads", [Outdated, Current]),
         ("and the others lack a leader", "1|1||1..900|leads", "2|1 2 3||9..20", [Outdated, Current]),
         ("and its disk was replaced", "1|1||1..900|leads", "2|1' 2 3||15..20|leads", [Forgotten, Current]),
-        ("the same without a leader", "1|1||1..900|leads", "2|1' 2 3||15..20", [Current, Current]),
+        ("the same without a leader", "1|1||1..900|leads", "2|1' 2 3||15..20", [Forgotten, Current]),
         ("backup of the only voter", "1|1|2|1..10", "2|1|2|1..20", [Outdated, Current]),
         ("two backups", "2|1 2 3|4 5|9..40|leads", "4|1 4 5|2 3|30..35|leads", [Outdated, Current]),
         ("removed learner", "4|1 2 3|4|9..20", "1|1 2 3||9..30|leads", [Forgotten, Current]),
