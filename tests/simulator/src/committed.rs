@@ -18,6 +18,8 @@ pub(crate) struct Committed {
     partitions: BTreeMap<PartitionKey, Batches>,
     /// The partitions that more replicas have failed at a time than they can survive. Nothing is promised for them any more.
     pub(crate) given_up: BTreeSet<PartitionKey>,
+    /// The partitions that were given up once. A restored disk may bring their lost records back until it has met the leader.
+    adopted: BTreeSet<PartitionKey>,
 }
 
 /// The committed batches of a partition.
@@ -44,6 +46,10 @@ impl Committed {
             let high_watermark = watched.partition.high_watermark().offset;
             let leads_in = watched.partition.is_led_here().then(|| watched.partition.leader_epoch());
             if high_watermark == watched.compared && leads_in == watched.led_in || self.given_up.contains(key) {
+                continue;
+            }
+            if leads_in.is_none() && self.adopted.contains(key) {
+                // Consumers are checked on this follower when the cluster has settled.
                 continue;
             }
             if leads_in.is_none() && is_compacted(&watched.topic) {
@@ -76,6 +82,7 @@ impl Committed {
         (batches.end, batches.epoch) = (end, leader.leader_epoch());
         self.partitions.insert(key, batches);
         self.given_up.remove(&key);
+        self.adopted.insert(key);
         Ok(())
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use broker::simulated::PartitionKey;
 use metadata::{Image, Partition, Topic};
-use record::Offset;
+use record::{BrokerId, Offset};
 
 use crate::committed::describe;
 use crate::packet::Node;
@@ -80,8 +80,11 @@ impl World {
     /// write within a sector and keeps a later one there. That looks like damage, which recovery keeps.
     fn is_damaged(&self, image: &Image, key: PartitionKey, partition: &Partition) -> bool {
         let leader = partition.leader.filter(|_| partition.leader_recovery_state() == 1);
-        let process = leader.and_then(|leader| self.registered(image, leader));
-        let watched = process.and_then(|process| process.broker.hosting.watched.get(&key));
+        leader.is_some_and(|leader| self.has_damage(image, leader, key))
+    }
+
+    fn has_damage(&self, image: &Image, id: BrokerId, key: PartitionKey) -> bool {
+        let watched = self.registered(image, id).and_then(|process| process.broker.hosting.watched.get(&key));
         watched.is_some_and(|watched| watched.is_damaged(watched.partition.reader().end().offset))
     }
 
@@ -90,7 +93,10 @@ impl World {
     pub(crate) fn check_consumers(&mut self) -> Result<(), Violation> {
         let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
         for (key, topic, partition) in partitions(&image) {
-            if self.is_damaged(&image, key, partition) {
+            // A failed sync and a later power failure leave damage that only the scrubber finds, and that doesn't run here.
+            let is_lost = self.committed.given_up.contains(&key)
+                && partition.replicas.iter().any(|id| self.has_damage(&image, *id, key));
+            if is_lost || self.is_damaged(&image, key, partition) {
                 continue;
             }
             // The leader comes first.
