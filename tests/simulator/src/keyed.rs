@@ -20,6 +20,10 @@ pub(crate) enum Keyed {
 pub(crate) struct Consumed {
     last_stable: Offset,
     values: BTreeMap<u8, u64>,
+    /// The keys that have a later record behind the last stable offset. A replica that restarts with a marker which is not
+    /// committed yet counts that transaction as ended, and may compact their older records away. The consumer gets the later
+    /// record when the marker is written again.
+    superseded: BTreeSet<u8>,
 }
 
 /// All committed records of a partition, also those that compactions have removed.
@@ -55,7 +59,8 @@ impl History {
                 },
             }
         }
-        let mut consumed = Consumed { last_stable, values: BTreeMap::new() };
+        let superseded = counted.iter().filter(|(offset, ..)| *offset >= last_stable).map(|(_, key, _)| *key).collect();
+        let mut consumed = Consumed { last_stable, values: BTreeMap::new(), superseded };
         let stable = counted.into_iter().rev().filter(|(offset, ..)| *offset < last_stable);
         stable.for_each(|(_, key, value)| consumed.apply(key, value));
         consumed
@@ -66,7 +71,7 @@ impl Consumed {
     /// Reads a replica as a consumer does: up to the last stable offset, and without the transactions that the broker calls aborted.
     pub(crate) fn of(replica: &Replica) -> Result<Consumed, String> {
         let last_stable = replica.last_stable().offset;
-        let (mut consumed, mut aborted) = (Consumed { last_stable, values: BTreeMap::new() }, BTreeSet::new());
+        let (mut consumed, mut aborted) = (Consumed { last_stable, ..Consumed::default() }, BTreeSet::new());
         read(replica, replica.log_start_offset(), last_stable, |batch, listed| {
             aborted.extend(listed.iter().copied());
             for (_, record) in records(batch) {
@@ -94,7 +99,8 @@ impl Consumed {
             return Some(format!("the last stable offset is {}, not {}", self.last_stable, right.last_stable));
         }
         let mut keys = self.values.keys().chain(right.values.keys());
-        let key = keys.find(|key| self.values.get(key) != right.values.get(key))?;
+        let is_compacted = |key: &u8| !self.values.contains_key(key) && right.superseded.contains(key);
+        let key = keys.find(|key| self.values.get(key) != right.values.get(key) && !is_compacted(key))?;
         Some(format!("key {key} has the value {:?}, not {:?}", self.values.get(key), right.values.get(key)))
     }
 }
