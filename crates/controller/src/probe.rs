@@ -5,8 +5,6 @@
 
 use std::time::Duration;
 
-use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
-use metadata::records::FeatureRange;
 use metadata::{Endpoint, Image, Voter, VoterEndpoint};
 use record::BrokerId;
 
@@ -66,7 +64,5 @@ pub(crate) fn targets(own: BrokerId, voters: &[Voter], image: &Image) -> Vec<Pro
 
 /// Returns whether the controller or the broker of `node` announces quick failover.
 pub fn is_self_healing(image: &Image, node: BrokerId) -> bool {
-    let announces = |range: &FeatureRange| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING);
-    image.controllers().any(|known| known.controller_id == node && known.features.iter().any(announces))
-        || image.broker(node).is_some_and(|broker| broker.is_self_healing())
+    image.has_self_healing_controller(node) || image.broker(node).is_some_and(|broker| broker.is_self_healing())
 }

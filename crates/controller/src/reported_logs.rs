@@ -38,7 +38,7 @@ impl ReportedLogs {
     }
 
     /// Removes the reports that `image` has outdated.
-    pub fn prune(&mut self, image: &Image) {
+    fn prune(&mut self, image: &Image) {
         if std::mem::replace(&mut self.pruned_at, image.end()) != image.end() {
             self.logs.retain(|key, logs| {
                 logs.retain(|log| is_awaited(image, *key, log));
