@@ -27,7 +27,7 @@
 //! * a broker that is then killed for good is fenced.
 //!
 //! [`Rule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must lead to a violation.
-//! So must each [`Bug`] that [`with`] plants in the product.
+//! [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
 #![forbid(unsafe_code)]
 

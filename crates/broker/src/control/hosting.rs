@@ -463,8 +463,8 @@ impl Hosting {
         changed
     }
 
-    /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns none for a single broker, which has no use for
-    /// them.
+    /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns no topics in a cluster of one
+    /// broker, whose logs are never compared.
     pub fn synced_topics(&self, image: &Image) -> SyncedTopics {
         const KEY: &str = "flush.messages";
         if image.brokers().nth(1).is_none() {

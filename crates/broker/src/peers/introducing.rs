@@ -87,8 +87,8 @@ impl Introducer {
         may_go_on
     }
 
-    /// Makes the first exchange on a connection to the node `expected`. Fails if another node responds, or if this one
-    /// must stop.
+    /// Makes the first exchange on a connection to the node `expected`. Fails if another node responds, or if the
+    /// response shows that this node must stop.
     pub(super) async fn greet(&self, connection: &Connection, expected: Option<i32>) -> Result<(), LinkFailure> {
         let roster = self.roster().encode();
         let request = rosters::request(self.cluster, &self.own, &roster);

@@ -14,8 +14,8 @@ use host::Clock;
 use record::{Offset, PartitionIndex, Uuid};
 use tokio::sync::Notify;
 
-/// The time for which followers may lack records of a leader without a lease, until it takes them for lost and refuses
-/// further records.
+/// The time for which a leader without a lease waits until its followers copy a record. After this time, the leader
+/// counts the followers as lost and refuses new records.
 const FOLLOWERS_LOST: Duration = Duration::from_secs(1);
 /// The end of a lease that needs no renewal, because there is no other node.
 const ENDLESS: u64 = u64::MAX;
@@ -26,8 +26,8 @@ pub struct Lease {
     /// The end of the lease, in milliseconds on the monotonic clock.
     until_ms: AtomicU64,
     renewals: Notify,
-    /// The oldest record of each partition that was taken without a lease and may not be committed, with the time of
-    /// that.
+    /// The oldest record of each partition that was appended without a lease and may not be committed, with the time
+    /// of the append.
     unconfirmed: Mutex<Unconfirmed>,
 }
 

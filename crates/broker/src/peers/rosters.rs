@@ -15,8 +15,8 @@ use crate::start::joining::PROTOCOL_VERSIONS;
 pub enum RosterAnswer {
     /// A node of the same cluster has sent its roster.
     Roster(Box<Roster>),
-    /// A node of the same cluster runs an older release, which tells only its voters. The roster is good for a verdict
-    /// alone.
+    /// A node of the same cluster runs an older release, which tells only its voters. The incomplete roster serves
+    /// only to judge whether this node is outdated.
     Sketch(Box<Roster>),
     /// A node of another cluster or of none has responded.
     Stranger,

@@ -56,8 +56,8 @@ impl Strangers {
         *calls = Some(Calls { last: now, advice: (!has_topics).then_some(advice) });
     }
 
-    /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no other cluster claims
-    /// it.
+    /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no node of another
+    /// cluster is calling this node.
     pub fn advice(&self, now: Duration) -> Option<String> {
         let calls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         calls.as_ref().filter(|calls| now < calls.last + MEMORY)?.advice.clone()
