@@ -51,7 +51,7 @@ use kafka::Kafka;
 use nodes::ThreeNodes;
 use subject::Subject;
 
-const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/words/server.properties");
+const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/server.properties");
 
 /// Starts the binary under test with the settings that both compared brokers share. Returns `None` if the tests are to
 /// use a broker that already runs.

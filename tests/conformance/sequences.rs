@@ -108,6 +108,9 @@ fn report(sequence: &Sequence, at: usize, kafka: &Transcript, ottla: &Transcript
     lines.extend((0..at).map(|at| format!("{at:3} {} -> {}", step(at), answer(kafka, at))));
     lines.push(format!("{at:3} {} differs", step(at)));
     lines.push(format!("    Kafka: {}\n    Ottla: {}", answer(kafka, at), answer(ottla, at)));
-    lines.push(format!("repeat: OTTLA_SEED={} cargo test --release -p ottla --test words sequences", sequence.seed));
+    lines.push(format!(
+        "repeat: OTTLA_SEED={} cargo test --release -p ottla --test conformance sequences",
+        sequence.seed
+    ));
     lines.join("\n")
 }

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
 use crate::kafka::java;
 
-const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/words/Driver.java");
+const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/Driver.java");
 
 /// The exit code that the program in the JVM reports if a tool has ended the whole JVM. The JVM's own exit code is then that of
 /// the tool.

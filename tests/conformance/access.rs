@@ -13,7 +13,7 @@ use crate::harness::Broker;
 use crate::kafka::java;
 use crate::random::Random;
 
-const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/words/Access.java");
+const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/Access.java");
 const SUPER_USER: &str = "User:root";
 /// The number of sets of rules, half of them for each value of `allow.everyone.if.no.acl.found`.
 const SETS: usize = 40;
