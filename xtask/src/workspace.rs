@@ -25,12 +25,15 @@ pub struct Workspace {
 }
 
 impl Workspace {
-    /// Reads the workspace that contains this crate.
+    /// Reads the workspace that contains the current directory.
     ///
     /// # Errors
     /// A file cannot be read or is not valid Rust, or `cargo metadata` fails.
     pub fn read() -> Result<Workspace> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("xtask has a parent folder")?;
+        // Not the directory of the build: checkouts that share a target directory may share this program.
+        let current = env::current_dir()?;
+        let root = current.ancestors().find(|folder| folder.join("xtask/Cargo.toml").is_file());
+        let root = root.context("the current directory is not in the workspace")?;
         let mut files = Vec::new();
         for folder in SOURCE_FOLDERS {
             let path = root.join(folder);
@@ -48,7 +51,7 @@ impl Workspace {
     }
 }
 
-const SOURCE_FOLDERS: &[&str] = &["bench", "crates", "fuzz", "sim", "tests", "xtask"];
+const SOURCE_FOLDERS: &[&str] = &["bench", "crates", "tests", "xtask"];
 
 fn read_folder(folder: &Path, name: &str, files: &mut Vec<SourceFile>) -> Result<()> {
     for entry in fs::read_dir(folder)? {

@@ -11,14 +11,17 @@ fn the_workspace_keeps_all_rules() {
     let workspace = Workspace::read().expect("the workspace can be read");
     assert_was_read(&workspace);
 
-    let rules: [(&str, Rule); 9] = [
+    let rules: [(&str, Rule); _] = [
         ("a crate uses only the crates that ARCHITECTURE.md allows", xtask::layers),
         ("no file imports itself through other files", xtask::circles),
+        ("no folder imports itself through other folders", xtask::folder_circles),
+        ("a folder has at most 25 modules side by side", xtask::folder_sizes),
         ("files and functions are short", xtask::sizes),
         ("every file begins with its purpose", xtask::docs),
         ("a doc comment can be read alone", xtask::wording),
         ("only host and net have unsafe code, each time with its reason", xtask::unsafe_code),
         ("no test is skipped or sleeps, and no library code unwraps", xtask::banned),
+        ("an error is no bare String", xtask::string_errors),
         ("every API has a row in the table and a file for its handler", xtask::api_table),
         ("every row of docs/bugs.md names an existing test", xtask::bugs),
     ];
