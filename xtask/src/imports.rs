@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use proc_macro2::{TokenStream, TokenTree};
-use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
 
 use crate::source::is_for_tests;
@@ -127,7 +126,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 
     fn visit_item_use(&mut self, item: &'ast syn::ItemUse) {
-        let line = item.span().start().line;
+        let line = item.use_token.span.start().line;
         let is_private = matches!(item.vis, syn::Visibility::Inherited);
         leaves(&item.tree, &mut Vec::new(), &mut |name, path| match is_private {
             true => self.used.push((line, path)),
@@ -138,7 +137,7 @@ impl<'ast> Visit<'ast> for Paths {
     fn visit_path(&mut self, path: &'ast syn::Path) {
         if path.segments.len() > 1 {
             let names = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
-            self.used.push((path.span().start().line, names));
+            self.used.push((path.segments[0].ident.span().start().line, names));
         }
         visit::visit_path(self, path);
     }

@@ -1,6 +1,5 @@
 //! The rule that files and functions are short enough to be read at one sitting.
 
-use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
 
 use crate::{SourceFile, Violation, Workspace};
@@ -32,8 +31,8 @@ struct Functions<'a> {
 
 impl Functions<'_> {
     fn check(&mut self, signature: &syn::Signature, block: &syn::Block) {
-        let line = signature.span().start().line;
-        let lines = block.span().end().line - line + 1;
+        let line = signature.fn_token.span.start().line;
+        let lines = block.brace_token.span.close().end().line - line + 1;
         if lines > FUNCTION_LINES_MAX {
             let what = format!("`{}` has {lines} lines, a function has at most {FUNCTION_LINES_MAX}", signature.ident);
             self.long.push(Violation { path: self.path.to_owned(), line, what });

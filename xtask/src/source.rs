@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use anyhow::{Context as _, Result, anyhow};
 use proc_macro2::TokenStream;
-use syn::spanned::Spanned as _;
+use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 
 /// A Rust file of the workspace with its text, syntax tree and tokens.
@@ -48,21 +48,23 @@ impl SourceFile {
 struct TestLines(Vec<RangeInclusive<usize>>);
 
 impl TestLines {
-    fn note(&mut self, attributes: &[syn::Attribute], item: proc_macro2::Span) {
+    fn note(&mut self, attributes: &[syn::Attribute], item: &impl Spanned) {
         if attributes.iter().any(is_test_attribute) {
-            self.0.push(item.start().line..=item.end().line);
+            // Only here: to find the span of an item, `syn` turns all of it into tokens again.
+            let span = item.span();
+            self.0.push(span.start().line..=span.end().line);
         }
     }
 }
 
 impl<'ast> Visit<'ast> for TestLines {
     fn visit_item(&mut self, item: &'ast syn::Item) {
-        self.note(item_attributes(item), item.span());
+        self.note(item_attributes(item), item);
         visit::visit_item(self, item);
     }
 
     fn visit_impl_item_fn(&mut self, item: &'ast syn::ImplItemFn) {
-        self.note(&item.attrs, item.span());
+        self.note(&item.attrs, item);
         visit::visit_impl_item_fn(self, item);
     }
 }
