@@ -1,9 +1,9 @@
 //! Comparison with Apache Kafka 4.3.1. Both brokers run side by side with the same settings and get the same requests:
 //! from Kafka's command-line tools ([`tools`]), and made by hand ([`requests`]). Ids, addresses and times are replaced
-//! ([`normal`]). After that the responses must be equal, or differ in a way that `differences.txt` lists with its
+//! ([`normalization`]). After that the responses must be equal, or differ in a way that `differences.txt` lists with its
 //! reason. A listed difference that no longer exists fails the test too.
 //!
-//! [`access`] compares what clients may do. [`connect`] sends the requests of web consoles to Ottla alone.
+//! [`authorizer`] compares what clients may do. [`web_consoles`] sends the requests of web consoles to Ottla alone.
 //! [`sequences`] compares the results of random sequences of transactions, groups and compactions.
 //!
 //! - Java and `target/foreign/kafka/libs` are required; `tests/foreign/setup.sh` installs them. Without them the
@@ -31,25 +31,25 @@ mod random;
 #[path = "../e2e/raw.rs"]
 mod raw;
 
-mod access;
-mod ask;
-mod compare;
-mod connect;
+mod apache_kafka;
+mod authorizer;
+mod compared_broker;
+mod comparison;
 mod differences;
-mod driver;
-mod kafka;
-mod nodes;
-mod normal;
+mod normalization;
+mod open_transactions;
 mod requests;
+mod round_trip;
 mod sequences;
-mod subject;
+mod three_nodes;
+mod tool_runner;
 mod tools;
-mod transactions;
+mod web_consoles;
 
-use compare::Verdict;
-use kafka::Kafka;
-use nodes::ThreeNodes;
-use subject::Subject;
+use apache_kafka::Kafka;
+use compared_broker::Subject;
+use comparison::Verdict;
+use three_nodes::ThreeNodes;
 
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/server.properties");
 

@@ -2,16 +2,16 @@
 //! Requests are sent in order, and their effects stay for later ones.
 
 mod administration;
+mod api_versions;
 mod configs;
 mod fetches;
-mod frames;
 mod groups;
+mod inter_node;
+mod malformed_frames;
 mod metadata;
-mod nodes;
 mod offsets;
 mod produce;
 mod topics;
-mod versions;
 
 use std::ops::RangeInclusive;
 use std::thread;
@@ -20,10 +20,10 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::ask::{Answer, Sent, ask, exchange, header, key_of};
-use crate::compare::Verdict;
-use crate::normal;
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
+use crate::comparison::Verdict;
+use crate::normalization;
+use crate::round_trip::{Answer, Sent, ask, exchange, header, key_of};
 
 /// A list of requests that the test sends to Kafka and Ottla, for one family of APIs: the name of the list, and the function that
 /// returns the requests.
@@ -31,7 +31,7 @@ pub struct Family(&'static str, fn() -> Vec<Case>);
 
 /// All lists of requests whose responses from Kafka and Ottla are compared, in the order in which the test sends them.
 pub const FAMILIES: &[Family] = &[
-    Family("versions", versions::cases),
+    Family("versions", api_versions::cases),
     Family("metadata", metadata::everything),
     Family("topics", topics::cases),
     Family("metadata", metadata::cases),
@@ -41,8 +41,8 @@ pub const FAMILIES: &[Family] = &[
     Family("configs", configs::cases),
     Family("administration", administration::cases),
     Family("groups", groups::cases),
-    Family("frames", frames::cases),
-    Family("nodes", nodes::cases),
+    Family("frames", malformed_frames::cases),
+    Family("nodes", inter_node::cases),
 ];
 
 /// The duration from which on the test prints a request as slow, because it sends hundreds of them.
@@ -171,7 +171,7 @@ fn render(subject: &Subject, answer: Answer) -> String {
             {
                 subject.session.set(fetched.session_id);
             }
-            let mut response = versions::sorted(*response);
+            let mut response = api_versions::sorted(*response);
             if let ResponseKind::JoinGroup(joined) = &mut response {
                 joined.members.sort_by_key(|member| subject.number(&member.member_id));
             }
@@ -181,7 +181,7 @@ fn render(subject: &Subject, answer: Answer) -> String {
                 .replace(subject.data_dir(), "DATA")
                 .replace(subject.address(), "ADDRESS");
             let left = if left.is_empty() { String::new() } else { format!("\nleft over: {left:?}") };
-            format!("{}{left}", normal::response(&text))
+            format!("{}{left}", normalization::response(&text))
         }
     }
 }

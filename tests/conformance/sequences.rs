@@ -1,4 +1,4 @@
-//! Random sequences of requests, with Apache Kafka as the oracle. A seed decides a sequence ([`generate`]). A
+//! Random sequences of requests, with Apache Kafka as the oracle. A seed decides a sequence ([`generator`]). A
 //! [`player`] sends it to one broker and notes an answer for each step. The answers of Kafka and of Ottla must be
 //! equal.
 //!
@@ -11,25 +11,25 @@
 //! - `OTTLA_BINARY=PATH` compares another build of `ottla`, such as an earlier release.
 //! - `OTTLA_PATIENCE=SECONDS` shortens the wait for a broker that is stuck.
 
-mod brokers;
-mod classic;
-mod consumer;
-mod generate;
+mod broker_pair;
+mod classic_group;
+mod consumer_group;
+mod generator;
 mod group;
-mod known;
-mod link;
-mod log;
-mod names;
+mod known_differences;
 mod offsets_topic;
+mod partition_log;
 mod player;
 mod producers;
+mod resource_names;
+mod retrying_connection;
 mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use brokers::Brokers;
+use broker_pair::Brokers;
 use player::Transcript;
 use steps::Sequence;
 
@@ -45,10 +45,10 @@ fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
     let number = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().expect("a number"));
     let seed = number("OTTLA_SEED");
     let count = number("OTTLA_SEQUENCES").unwrap_or(if seed.is_some() { 1 } else { SEQUENCES_IN_CI });
-    let sequences: Vec<Sequence> = (seed.unwrap_or(1)..).take(count as usize).map(generate::sequence).collect();
+    let sequences: Vec<Sequence> = (seed.unwrap_or(1)..).take(count as usize).map(generator::sequence).collect();
     let (mut differing, mut excused, mut equal_steps) = (Vec::new(), BTreeMap::new(), 0);
     for sequences in sequences.chunks(SEQUENCES_PER_START) {
-        let sequences = [&[generate::opening()], sequences].concat();
+        let sequences = [&[generator::opening()], sequences].concat();
         let Some(brokers) = Brokers::start(&sequences) else { return };
         let [of_kafka, of_ottla] = thread::scope(|scope| {
             let sequences = &sequences;
@@ -61,7 +61,7 @@ fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
             equal_steps += at;
             let reason = match (sequence.steps.get(at), kafka.answers.get(at), ottla.answers.get(at)) {
                 (_, None, None) => continue,
-                (step, Some(Ok(kafka)), Some(Ok(ottla))) => known::reason(step, kafka, ottla),
+                (step, Some(Ok(kafka)), Some(Ok(ottla))) => known_differences::reason(step, kafka, ottla),
                 _ => None,
             };
             if let Some(reason) = reason {
@@ -90,7 +90,7 @@ fn play_all(address: &str, sequences: &[Sequence]) -> Vec<Transcript> {
         played.extend(workers.into_iter().flat_map(|worker| worker.join().unwrap()));
     });
     played.sort_by_key(|(index, _)| *index);
-    let batches = link::caught(|| offsets_topic::compact(address));
+    let batches = retrying_connection::caught(|| offsets_topic::compact(address));
     let finish = |(_, mut transcript): (usize, Transcript)| {
         let left = batches.as_ref().map(|batches| offsets_topic::left_of(&transcript.producer_ids, batches));
         transcript.answers.push(left.map_err(String::clone));

@@ -17,13 +17,14 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::compare::Verdict;
-use crate::driver::Driver;
+use crate::apache_kafka::Kafka;
+use crate::compared_broker::Subject;
+use crate::comparison::Verdict;
 use crate::harness::Broker;
-use crate::kafka::Kafka;
-use crate::normal::{self, Words};
-use crate::subject::Subject;
-use crate::transactions;
+use crate::normalization;
+use crate::normalization::Words;
+use crate::open_transactions;
+use crate::tool_runner::Driver;
 
 /// Lists of commands, each with the beginning of the names of its cases.
 type Lists = [(&'static str, &'static str)];
@@ -165,11 +166,14 @@ impl Side {
             return String::new();
         }
         if let Some((id, topic)) = line.strip_prefix("begin ").and_then(|names| names.split_once(' ')) {
-            transactions::begin(self.subject.address(), id, topic);
+            open_transactions::begin(self.subject.address(), id, topic);
             return String::new();
         }
         if let Some(id) = line.strip_prefix("skip-producer-ids ") {
-            transactions::skip_producer_ids(self.subject.address(), id.parse().expect("a producer id is a number"));
+            open_transactions::skip_producer_ids(
+                self.subject.address(),
+                id.parse().expect("a producer id is a number"),
+            );
             return String::new();
         }
         let (line, unordered) = line.strip_prefix("unordered ").map_or((line, false), |line| (line, true));
@@ -187,8 +191,8 @@ impl Side {
         }
         self.subject.settle();
         let clean = |text: &str| {
-            let text = normal::tool(&self.own.replace(text));
-            let text = if is_shape { normal::shape(&text) } else { text };
+            let text = normalization::tool(&self.own.replace(text));
+            let text = if is_shape { normalization::shape(&text) } else { text };
             if unordered || is_shape { sorted(&text) } else { text }
         };
         format!("exit {}\n{}\nstderr:\n{}", ended.status, clean(&ended.stdout), clean(&ended.stderr))

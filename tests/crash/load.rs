@@ -2,10 +2,10 @@
 //! responses in a ledger.
 
 mod consumer;
-mod deleter;
-mod finale;
-mod idempotent;
-mod plain;
+mod final_read;
+mod idempotent_producer;
+mod plain_producer;
+mod record_deleter;
 pub mod records;
 
 use std::io;
@@ -16,11 +16,11 @@ use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 use kafka_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
 
+use crate::broker_process::{Node, Whereabouts};
 use crate::calls::topic_name;
-use crate::node::{Node, Whereabouts};
-use crate::pen::Desk;
-use crate::wire::Wire;
-pub use finale::{Damage, read_all};
+use crate::connection::Wire;
+use crate::recorder::Desk;
+pub use final_read::{Damage, read_all};
 
 /// A topic of a crash test, with the number that stands for it in ledgers, the files with the clients' requests and responses.
 #[derive(Clone)]
@@ -132,11 +132,11 @@ impl Load {
             let seed = seed ^ u64::from(first_client + nth);
             threads.push(thread::spawn(move || {
                 if nth < shape.idempotent {
-                    idempotent::run(&whereabouts, pen, &topic, nth % topic.partitions, shape, seed)
+                    idempotent_producer::run(&whereabouts, pen, &topic, nth % topic.partitions, shape, seed)
                 } else if nth < shape.idempotent + shape.plain {
-                    plain::run(&whereabouts, pen, &topic, shape, seed)
+                    plain_producer::run(&whereabouts, pen, &topic, shape, seed)
                 } else if nth >= clients - shape.deleters {
-                    deleter::run(&whereabouts, pen, &topic, seed)
+                    record_deleter::run(&whereabouts, pen, &topic, seed)
                 } else {
                     consumer::run(&whereabouts, pen, &topic, seed)
                 }

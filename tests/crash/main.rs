@@ -25,17 +25,17 @@ mod harness;
 #[path = "../e2e/raw.rs"]
 mod raw;
 
+mod bit_flips;
+mod broker_process;
 mod campaign;
-mod flips;
-mod full;
-mod image;
-mod inject;
-mod kill;
+mod connection;
+mod full_disk;
 mod load;
-mod node;
-mod pen;
-mod planted;
-mod power;
+mod loop_filesystem;
+mod planted_violations;
+mod power_cuts;
+mod process_kills;
 #[path = "../e2e/random.rs"]
 mod random;
-mod wire;
+mod recorder;
+mod syscall_errors;

@@ -8,14 +8,14 @@ mod burst;
 mod requests;
 
 // The table of messages, random values for them and the damaging of bytes are shared with the tests of crate `wire`.
-#[path = "../messages/dump.rs"]
-mod dump;
+#[path = "../messages/debug_text.rs"]
+mod debug_text;
 #[path = "../messages/mutate.rs"]
 pub mod mutate;
 #[path = "../messages/random.rs"]
 pub mod random;
 #[allow(dead_code, reason = "the tests of crate `wire` use the rest")]
-#[path = "../messages/subject.rs"]
+#[path = "../messages/message_types.rs"]
 pub mod subject;
 #[path = "../messages/values.rs"]
 mod values;

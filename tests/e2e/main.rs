@@ -46,7 +46,7 @@ mod golden;
 mod groups;
 mod harness;
 mod headers;
-#[path = "../crash/image.rs"]
+#[path = "../crash/loop_filesystem.rs"]
 mod image;
 mod kafka_dump;
 mod library;
@@ -55,7 +55,7 @@ mod min_bytes;
 mod mixed;
 mod operators;
 #[allow(dead_code, reason = "shared with the crash tests, each of the two uses its part")]
-#[path = "../crash/pen.rs"]
+#[path = "../crash/recorder.rs"]
 mod pen;
 mod quotas;
 mod random;

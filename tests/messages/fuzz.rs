@@ -2,9 +2,9 @@
 //! is accepted must be equal after it was encoded and decoded again.
 
 use crate::counting::counted;
+use crate::message_types::{SUBJECTS, Subject};
 use crate::mutate::{Run, mutate};
 use crate::random::Random;
-use crate::subject::{SUBJECTS, Subject};
 
 /// Returns every message with each of its versions.
 fn targets() -> Vec<(&'static Subject, i16)> {

@@ -1,12 +1,12 @@
 //! Tests of every message in every version, against another implementation of the protocol and with damaged bytes.
 
-mod bytes;
 mod counting;
-mod dump;
+mod debug_text;
+mod differential;
+mod expected_bytes;
 mod fuzz;
-mod hostile;
+mod malformed;
+mod message_types;
 mod mutate;
-mod oracle;
 mod random;
-mod subject;
 mod values;

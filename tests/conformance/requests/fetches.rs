@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::produce::{good, one};
 use super::topics::created;
 use super::{Case, case, topic};
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
 
 const TOPIC: &str = "fetched";
 

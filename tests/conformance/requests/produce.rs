@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::topics::created;
 use super::{Case, answered, body, case, sent, text, topic};
 use crate::batch::{self, Identity, Record, crc32c};
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
 
 const TOPIC: &str = "produced";
 

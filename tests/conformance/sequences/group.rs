@@ -12,10 +12,10 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::classic::ClassicMembers;
-use super::consumer::ConsumerMembers;
-use super::link::{Coordinator, Link};
-use super::names::Names;
+use super::classic_group::ClassicMembers;
+use super::consumer_group::ConsumerMembers;
+use super::resource_names::Names;
+use super::retrying_connection::{Coordinator, Link};
 use super::steps::{Commit, GroupStep, PARTITIONS};
 use crate::raw::error_name;
 

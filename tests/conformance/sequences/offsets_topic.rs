@@ -7,9 +7,9 @@ use kafka_protocol::messages::{IncrementalAlterConfigsRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
 use super::group::Group;
-use super::link::{Link, eventually};
-use super::log::{Isolation, Log, batches, is_marker};
-use super::names::Names;
+use super::partition_log::{Isolation, Log, batches, is_marker};
+use super::resource_names::Names;
+use super::retrying_connection::{Link, eventually};
 use super::steps::{Commit, GroupStep, Setup};
 use crate::batch;
 

@@ -1,10 +1,10 @@
 //! Plays a sequence on one broker.
 
 use super::group::Group;
-use super::link::{Link, caught};
-use super::log::Log;
-use super::names::{Names, SHORT_TIMEOUTS};
+use super::partition_log::Log;
 use super::producers::Producers;
+use super::resource_names::{Names, SHORT_TIMEOUTS};
+use super::retrying_connection::{Link, caught};
 use super::steps::{ProducerStep, Sender, Sequence, Step};
 
 /// The errors that count as one for a producer whose id is spent ([`Producers::is_spent`]).
@@ -85,7 +85,7 @@ impl Player {
             ProducerStep::AddPartition(partition) => producers.add_partition(link, sender, *partition),
             ProducerStep::Produce { partition, records, numbering } => {
                 let log = &mut logs[*partition];
-                producers.produce(link, sender, log, &super::log::records(records, number), *numbering)
+                producers.produce(link, sender, log, &super::partition_log::records(records, number), *numbering)
             }
             ProducerStep::AddOffsets => producers.add_offsets(link, sender),
             ProducerStep::CommitOffset(commit) => {

@@ -10,9 +10,9 @@ use kafka_protocol::messages::{
     InitProducerIdRequest, ProducerId, TxnOffsetCommitRequest,
 };
 
-use super::link::{Link, eventually};
-use super::log::{ATTRIBUTES_AT, Log, TRANSACTIONAL};
-use super::names::{Names, SHORT_TIMEOUTS};
+use super::partition_log::{ATTRIBUTES_AT, Log, TRANSACTIONAL};
+use super::resource_names::{Names, SHORT_TIMEOUTS};
+use super::retrying_connection::{Link, eventually};
 use super::steps::{Epoch, HASTY, Numbering, PRODUCERS, Sender, Version};
 use crate::batch::{self, Identity, Record};
 use crate::raw::error_name;

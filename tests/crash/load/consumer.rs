@@ -8,11 +8,11 @@ use verdict::{Event, Kind, Phase, flags};
 
 use super::{PACE, Topic, records};
 use crate::batch;
+use crate::broker_process::Whereabouts;
 use crate::calls::{FETCH, fetch_request};
 use crate::campaign::Random;
-use crate::node::Whereabouts;
-use crate::pen::Pen;
-use crate::wire::Wire;
+use crate::connection::Wire;
+use crate::recorder::Pen;
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 const CORRUPT_MESSAGE: i16 = 2;

@@ -2,7 +2,7 @@
 //! compared with Kafka's.
 
 use super::*;
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
 
 const G: &str = "classic";
 const RANGE: Option<(&str, &str)> = Some(("consumer", "range"));

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::link::{Coordinator, Link};
-use super::names::{Names, SHORT_TIMEOUTS};
+use super::resource_names::{Names, SHORT_TIMEOUTS};
+use super::retrying_connection::{Coordinator, Link};
 use super::steps::{PRODUCERS, Sequence};
+use crate::apache_kafka::Kafka;
 use crate::batch::{self, Identity, Record};
 use crate::harness::{Broker, OTTLA, Place, unused_port};
-use crate::kafka::Kafka;
-use crate::nodes::listeners;
+use crate::three_nodes::listeners;
 
 /// The settings of both brokers, besides `server.properties`. No member's session ends by itself, and each heartbeat
 /// may compute an assignment.

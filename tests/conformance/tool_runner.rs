@@ -1,12 +1,12 @@
 //! Runs Kafka's command-line tools in a JVM that stays open between them, because its start takes longer than a tool. Its program
-//! is `Driver.java`.
+//! is `ToolRunner.java`.
 
 use std::io::{BufReader, Read, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
-use crate::kafka::java;
+use crate::apache_kafka::java;
 
-const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/Driver.java");
+const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/ToolRunner.java");
 
 /// The exit code that the program in the JVM reports if a tool has ended the whole JVM. The JVM's own exit code is then that of
 /// the tool.

@@ -10,9 +10,9 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::ask::call;
 use crate::batch::{self, Identity, Record};
 use crate::harness::PATIENCE;
+use crate::round_trip::call;
 
 /// The errors of a coordinator that is not ready: it is loading, missing, or another node.
 const NOT_READY: [i16; 3] = [14, 15, 16];

@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 use wire::{ApiKey, DecodeError, ErrorCode, Reason};
 
+use crate::message_types::{SUBJECTS, Subject, Value};
 use crate::random::Random;
-use crate::subject::{SUBJECTS, Subject, Value};
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]

@@ -12,8 +12,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::link::{Link, eventually};
-use super::names::Names;
+use super::resource_names::Names;
+use super::retrying_connection::{Link, eventually};
 use super::steps::{Change, LogStep, PARTITIONS, Setup};
 use crate::batch::{self, Identity, Record};
 use crate::raw::error_name;

@@ -12,7 +12,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
 use verdict::{Kind, Phase};
 
 use crate::harness::{OTTLA, PATIENCE, exits_in_time, lines_of, pid_of};
-use crate::pen::{Desk, Pen};
+use crate::recorder::{Desk, Pen};
 
 /// The client number under which the test itself records the starts, kills and power cuts of the broker.
 pub const NEMESIS: u16 = 60_000;

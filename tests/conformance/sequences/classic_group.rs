@@ -8,8 +8,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::link::{Link, eventually};
-use super::names::Names;
+use super::resource_names::Names;
+use super::retrying_connection::{Link, eventually};
 use super::steps::{ClassicStep, Epoch, MEMBERS};
 use crate::raw::{Connection, error_name, framed};
 

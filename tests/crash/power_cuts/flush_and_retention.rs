@@ -7,12 +7,12 @@ use std::time::Duration;
 use verdict::Durability;
 
 use super::{IMAGE_BYTES, cuts, judge, read, tell_starts};
+use crate::broker_process::{NEMESIS, Node};
 use crate::campaign::{Random, seed};
-use crate::image::Image;
+use crate::connection::Wire;
 use crate::load::{Load, Shape, Topic};
-use crate::node::{NEMESIS, Node};
-use crate::pen::Desk;
-use crate::wire::Wire;
+use crate::loop_filesystem::Image;
+use crate::recorder::Desk;
 
 const EAGER: &[&str] = &[
     "--set",

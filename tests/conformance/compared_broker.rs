@@ -19,8 +19,8 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use crate::ask::{Sent, call};
 use crate::harness::PATIENCE;
+use crate::round_trip::{Sent, call};
 
 /// The name of a topic whose config the tests change at the end of other changes. When the broker shows the new value, it has
 /// applied all earlier changes.

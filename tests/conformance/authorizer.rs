@@ -1,6 +1,6 @@
 //! Compares decisions: Apache Kafka's authorizer and a broker of Ottla get the same sets of access rules (ACLs) and the same 2,000
 //! generated questions. Kafka's class runs alone, because a broker only decides for clients that have proved their names. Its program is
-//! `Access.java`.
+//! `AuthorizerOracle.java`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -9,11 +9,11 @@ use std::process::Stdio;
 
 use client::{AccessQuestion, Acl, AclFilter, Admin, Client, Operation, Pattern, Permission, ResourceType};
 
+use crate::apache_kafka::java;
 use crate::harness::Broker;
-use crate::kafka::java;
 use crate::random::Random;
 
-const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/Access.java");
+const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/AuthorizerOracle.java");
 const SUPER_USER: &str = "User:root";
 /// The number of sets of rules, half of them for each value of `allow.everyone.if.no.acl.found`.
 const SETS: usize = 40;
@@ -105,7 +105,7 @@ async fn replace_acls(admin: &Admin, acls: &[Acl]) {
     assert_eq!(stored.iter().collect::<BTreeSet<_>>(), expected);
 }
 
-/// Returns the rules and questions as input for `Access.java`.
+/// Returns the rules and questions as input for `AuthorizerOracle.java`.
 fn for_kafka(sets: &[Set], allows_without_acl: bool) -> String {
     let mut input = String::new();
     for Set { acls, questions } in sets {

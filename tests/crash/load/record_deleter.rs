@@ -6,10 +6,10 @@ use std::time::Duration;
 use verdict::{Kind, Phase};
 
 use super::Topic;
+use crate::broker_process::Whereabouts;
 use crate::campaign::Random;
-use crate::node::Whereabouts;
-use crate::pen::Pen;
-use crate::wire::Wire;
+use crate::connection::Wire;
+use crate::recorder::Pen;
 
 const PACE: Duration = Duration::from_millis(25);
 

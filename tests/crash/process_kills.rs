@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use verdict::{Kind, Options};
 
+use crate::broker_process::Node;
 use crate::campaign::{Random, cycles, expect_valid, percentile, seed};
+use crate::connection::Wire;
 use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
-use crate::node::Node;
-use crate::pen::Desk;
-use crate::wire::Wire;
+use crate::recorder::Desk;
 
 const CYCLES: usize = 100;
 const LOAD_MS_MIN: u64 = 200;

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use verdict::{Class, Entry, Event, Kind, Ledger, Options, Phase, judge};
 
+use crate::broker_process::Node;
 use crate::campaign::{expect_valid, ledgers, seed};
+use crate::connection::Wire;
 use crate::load::{Load, Shape, Topic, read_all};
-use crate::node::Node;
-use crate::pen::Desk;
-use crate::wire::Wire;
+use crate::recorder::Desk;
 
 type History = Vec<Vec<(Event, Vec<Entry>)>>;
 

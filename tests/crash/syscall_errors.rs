@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use verdict::{Kind, Options};
 
+use crate::broker_process::Node;
 use crate::campaign::{Random, cycles, expect_valid, has_durable, seed};
+use crate::connection::Wire;
 use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
-use crate::node::Node;
-use crate::pen::Desk;
-use crate::wire::Wire;
+use crate::recorder::Desk;
 
 const CASES: usize = 80;
 const SYNC_CASES: usize = 24;

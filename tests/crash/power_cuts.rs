@@ -2,9 +2,9 @@
 //! fetched must survive. Without durable mode, a partition may lose records at its end, but never a record before one that
 //! survives.
 
-mod claims;
-mod early;
-mod flushed;
+mod flush_and_retention;
+mod recovery_points;
+mod reordered_writeback;
 
 use std::path::Path;
 use std::thread::{self, JoinHandle, park_timeout};
@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use verdict::{Durability, Kind, Options};
 
+use crate::broker_process::{Node, Whereabouts};
 use crate::campaign::{Random, cycles, expect_valid, has_durable, percentile, seed};
-use crate::image::Image;
+use crate::connection::Wire;
 use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
-use crate::node::{Node, Whereabouts};
-use crate::pen::Desk;
-use crate::wire::Wire;
-use early::WrittenEarly;
+use crate::loop_filesystem::Image;
+use crate::recorder::Desk;
+use reordered_writeback::WrittenEarly;
 
 const CYCLES: usize = 20;
 const IMAGE_BYTES: u64 = 1 << 30;
@@ -106,7 +106,7 @@ fn cut(node: &mut Node, image: &mut Image, early: &WrittenEarly) -> usize {
     node.kill(Kind::PowerCut);
     let _nothing_is_open = early.lock();
     image.reboot();
-    claims::check(&image.mount_point().join("data"))
+    recovery_points::check(&image.mount_point().join("data"))
 }
 
 /// Reads all records of `topics` from the broker, and fails if one is damaged. The responses are recorded for the verdict in the

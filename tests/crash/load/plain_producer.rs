@@ -8,11 +8,11 @@ use verdict::{Kind, Phase, flags};
 
 use super::{Shape, Topic, is_ambiguous, produced, records};
 use crate::batch::Identity;
+use crate::broker_process::Whereabouts;
 use crate::calls::{PRODUCE, produce_request};
 use crate::campaign::Random;
-use crate::node::Whereabouts;
-use crate::pen::Pen;
-use crate::wire::Wire;
+use crate::connection::Wire;
+use crate::recorder::Pen;
 
 /// Writes batches to random partitions until the test stops all clients, and connects again after each crash of the broker.
 /// Returns 0, because the producer has no id to renew.

@@ -24,7 +24,7 @@ import org.apache.kafka.common.utils.Exit;
  * input of the tool. The response goes to stdout: the exit code, the tool's stdout, and its stderr. A text has a size of four
  * bytes, followed by UTF-8.
  */
-public final class Driver {
+public final class ToolRunner {
     private static final int HANGS = 124;
     /** Replaces the exit code if the tool ends this process, whose own exit code is then that of the tool. */
     private static final int LEFT = -1;
@@ -198,6 +198,6 @@ public final class Driver {
         to.write(bytes);
     }
 
-    private Driver() {
+    private ToolRunner() {
     }
 }

@@ -5,8 +5,8 @@ use kafka_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, GroupId};
 use kafka_protocol::protocol::StrBytes;
 
-use super::link::{Link, eventually};
-use super::names::Names;
+use super::resource_names::Names;
+use super::retrying_connection::{Link, eventually};
 use super::steps::{ConsumerStep, Epoch, MEMBERS};
 use crate::raw::error_name;
 

@@ -15,8 +15,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::ask::{Answer, ask, key_of};
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
+use crate::round_trip::{Answer, ask, key_of};
 
 const TOPIC: &str = "marker";
 /// The error code in the responses of a broker without an authorizer (SECURITY_DISABLED). Consoles know it, and then show no

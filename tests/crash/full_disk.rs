@@ -11,13 +11,13 @@ use kafka_protocol::messages::ProduceRequest;
 use verdict::{Kind, Options};
 
 use crate::batch::{self, Identity, Record};
+use crate::broker_process::Node;
 use crate::calls::{FETCH, PRODUCE, fetch_request, produce_request};
 use crate::campaign::{cycles, expect_valid, has_durable, seed};
-use crate::image::Image;
+use crate::connection::Wire;
 use crate::load::{Damage, Load, Shape, Topic, read_all};
-use crate::node::Node;
-use crate::pen::Desk;
-use crate::wire::Wire;
+use crate::loop_filesystem::Image;
+use crate::recorder::Desk;
 
 const CYCLES: usize = 3;
 const IMAGE_BYTES: u64 = 64 << 20;

@@ -6,7 +6,7 @@ use wire::messages::metadata::MetadataRequest;
 use wire::messages::produce::ProduceRequest;
 use wire::{DecodeError, Message, Reader, Reason};
 
-use crate::subject::SUBJECTS;
+use crate::message_types::SUBJECTS;
 
 fn reason<'a, M: Message<'a> + std::fmt::Debug>(bytes: &'a [u8], version: i16) -> Reason {
     wire::decode_body::<M>(Reader::new(bytes), version).unwrap_err().reason

@@ -2,7 +2,7 @@
 //! wrong record that passes its checksum. It may lose only the records of the batch with the bit, and none if the bit is in an
 //! index, a snapshot or a checkpoint.
 
-mod bit;
+mod flipped_bit;
 
 use std::fs;
 use std::path::Path;
@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use verdict::{Class, Damage, Kind, Options, judge};
 
+use crate::broker_process::Node;
 use crate::campaign::{Random, cycles, expect_valid, ledgers, seed};
+use crate::connection::Wire;
 use crate::load::{self, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
-use crate::node::Node;
-use crate::pen::Desk;
-use crate::wire::Wire;
-use bit::Flip;
+use crate::recorder::Desk;
+use flipped_bit::Flip;
 
 const FLIPS: usize = 500;
 const LOAD_MS: u64 = 300;
@@ -65,7 +65,7 @@ fn campaign(name: &str, end: fn(&mut Node)) {
     for flip in 0..cycles(FLIPS) / 2 {
         let trial = home.path().join(format!("trial-{flip}"));
         for part in ["data", "ledgers"] {
-            bit::copy(&home.path().join(part), &trial.join(part));
+            flipped_bit::copy(&home.path().join(part), &trial.join(part));
         }
         let flip = Flip::choose(&trial.join("data"), &topic, &mut random);
         flip.make();

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use crate::compared_broker::Subject;
 use crate::harness::{PATIENCE, unused_port};
-use crate::nodes::{ThreeNodes, listeners};
-use crate::subject::Subject;
+use crate::three_nodes::{ThreeNodes, listeners};
 
 const CLUSTER: &str = "wordswordswordswordsAA";
 

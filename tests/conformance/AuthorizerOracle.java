@@ -33,7 +33,7 @@ import org.apache.kafka.server.authorizer.AuthorizationResult;
  *
  * Prints "true" or "false" for each question.
  */
-public final class Access {
+public final class AuthorizerOracle {
     private record Client(KafkaPrincipal principal, InetAddress clientAddress) implements AuthorizableRequestContext {
         @Override
         public String listenerName() {

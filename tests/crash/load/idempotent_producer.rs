@@ -11,11 +11,11 @@ use verdict::{Event, Kind, Phase, flags};
 
 use super::{Shape, Topic, produced, records};
 use crate::batch::Identity;
+use crate::broker_process::Whereabouts;
 use crate::calls::{PRODUCE, produce_request};
 use crate::campaign::Random;
-use crate::node::Whereabouts;
-use crate::pen::Pen;
-use crate::wire::Wire;
+use crate::connection::Wire;
+use crate::recorder::Pen;
 
 /// The maximum number of batches that wait for their responses. The broker remembers the same number of batches per producer
 /// (KIP-98).

@@ -6,9 +6,9 @@ use kafka_protocol::protocol::{Decodable, Encodable, Message as _};
 use wire::messages as ours;
 use wire::{Api, ApiKey, DecodeError, Message, Reader, Versions, Writer};
 
-use super::dump;
-use super::random::Random;
-use super::values::Generate;
+use crate::debug_text;
+use crate::random::Random;
+use crate::values::Generate;
 
 /// A request or response to test, with functions that generate and decode it.
 pub struct Subject {
@@ -43,13 +43,13 @@ impl Value {
         let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
         message.encode(&mut Writer::new(&mut bytes, &mut cuts), version);
         assert!(cuts.is_empty());
-        Value { bytes, text: dump::ours(message) }
+        Value { bytes, text: debug_text::ours(message) }
     }
 
     fn theirs(message: &(impl Encodable + std::fmt::Debug), version: i16) -> Value {
         let mut bytes = BytesMut::new();
         message.encode(&mut bytes, version).unwrap();
-        Value { bytes: bytes.to_vec(), text: dump::theirs(message) }
+        Value { bytes: bytes.to_vec(), text: debug_text::theirs(message) }
     }
 }
 

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::produce::{good, one};
 use super::topics::{assigned, create, named};
 use super::{Case, case, text, topic};
-use crate::subject::Subject;
+use crate::compared_broker::Subject;
 
 /// The topic whose only partition is led by broker 2 and followed by broker 3.
 const ELSEWHERE: &str = "led-elsewhere";

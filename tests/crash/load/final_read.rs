@@ -7,8 +7,8 @@ use verdict::{Entry, Event, Kind, Phase};
 use super::{Topic, records};
 use crate::batch;
 use crate::calls::{FETCH, fetch_request};
-use crate::pen::Pen;
-use crate::wire::Wire;
+use crate::connection::Wire;
+use crate::recorder::Pen;
 
 /// The damage that a test found when it read all records of a topic at its end.
 #[derive(Debug, Default, PartialEq, Eq)]
