@@ -9,8 +9,8 @@ use syn::spanned::Spanned as _;
 use crate::tokens::windows;
 use crate::{SourceFile, Violation, Workspace};
 
-const TABLE_FILE: &str = "crates/broker/src/api.rs";
-const HANDLERS: &str = "crates/broker/src/handlers/";
+const TABLE_FILE: &str = "crates/api/src/table.rs";
+const HANDLERS: &str = "crates/api/src/handlers/";
 
 /// Returns every API in the broker's `TABLE` without a file in `handlers/`, and every file there without a row in the table.
 pub fn api_table(workspace: &Workspace) -> Vec<Violation> {
@@ -19,12 +19,13 @@ pub fn api_table(workspace: &Workspace) -> Vec<Violation> {
     };
     let violation = |path: &str, line: usize, what: String| Violation { path: path.to_owned(), line, what };
     let lines = table_lines(table);
-    let handlers: Vec<&str> = workspace.files.iter().filter_map(|file| handler_name(&file.path)).collect();
-    let no_file = lines.iter().filter(|(name, _)| !handlers.contains(&name.as_str()));
-    let no_line = handlers.iter().filter(|name| !lines.contains_key(**name));
+    let handlers: BTreeMap<&str, &str> =
+        workspace.files.iter().filter_map(|file| Some((handler_name(file)?, file.path.as_str()))).collect();
+    let no_file = lines.iter().filter(|(name, _)| !handlers.contains_key(name.as_str()));
+    let no_line = handlers.iter().filter(|(name, _)| !lines.contains_key(**name));
     no_file
-        .map(|(name, line)| violation(TABLE_FILE, *line, format!("no file {HANDLERS}{name}.rs for this line")))
-        .chain(no_line.map(|name| violation(&format!("{HANDLERS}{name}.rs"), 1, format!("no line in {TABLE_FILE}"))))
+        .map(|(name, line)| violation(TABLE_FILE, *line, format!("no file {HANDLERS}*/{name}.rs for this line")))
+        .chain(no_line.map(|(_, path)| violation(path, 1, format!("no line in {TABLE_FILE}"))))
         .collect()
 }
 
@@ -61,9 +62,10 @@ fn snake_case(name: &str) -> String {
     out
 }
 
-/// Returns the name of the API whose handler is the file `path`; `None` for files that are not directly in `handlers/`.
-fn handler_name(path: &str) -> Option<&str> {
-    path.strip_prefix(HANDLERS)?.strip_suffix(".rs").filter(|name| !name.contains('/'))
+/// Returns the name of the API that `file` handles. A handler lies in the folder of a subject, and its first line has its key.
+fn handler_name(file: &SourceFile) -> Option<&str> {
+    let (_, name) = file.path.strip_prefix(HANDLERS)?.strip_suffix(".rs")?.split_once('/')?;
+    (!name.contains('/') && file.text.lines().next()?.contains(" (key ")).then_some(name)
 }
 
 #[cfg(test)]
@@ -76,10 +78,10 @@ mod tests {
                      api!(list_offsets::ListOffsetsRequest),\n    api!(fetch::FetchRequest),\n];\n";
         let sources = [
             (TABLE_FILE, table),
-            ("crates/broker/src/handlers/produce.rs", ""),
-            ("crates/broker/src/handlers/fetch.rs", ""),
-            ("crates/broker/src/handlers/fetch/plan.rs", ""),
-            ("crates/broker/src/handlers/heartbeat.rs", ""),
+            ("crates/api/src/handlers/records/produce.rs", "//! Produce (key 0)"),
+            ("crates/api/src/handlers/records/fetch.rs", "//! Fetch (key 1)"),
+            ("crates/api/src/handlers/records/shared.rs", "//! No handler."),
+            ("crates/api/src/handlers/groups/heartbeat.rs", "//! Heartbeat (key 12)"),
         ];
         let files = sources.map(|(path, text)| SourceFile::parse(path, text).unwrap()).into();
         let workspace = Workspace { files, ..Workspace::default() };
@@ -87,8 +89,8 @@ mod tests {
         assert_eq!(
             found,
             [
-                "crates/broker/src/api.rs:4: no file crates/broker/src/handlers/list_offsets.rs for this line",
-                "crates/broker/src/handlers/heartbeat.rs:1: no line in crates/broker/src/api.rs",
+                "crates/api/src/table.rs:4: no file crates/api/src/handlers/*/list_offsets.rs for this line",
+                "crates/api/src/handlers/groups/heartbeat.rs:1: no line in crates/api/src/table.rs",
             ]
         );
     }

@@ -14,7 +14,11 @@ const TABLE_HEAD: &str = "| crate |";
 /// External crates that only some crates of the workspace may use: the name, the crates that may use it, and the reason.
 const RESTRICTED: &[(&str, &[&str], &str)] = &[
     ("anyhow", &["bench", "commands", "xtask"], "a library returns error types: use thiserror"),
-    ("tokio", &["net", "client", "broker", "commands"], "this crate does not wait for events"),
+    (
+        "tokio",
+        &["net", "client", "security", "partitions", "coordinator-runtime", "cluster", "api", "broker", "commands"],
+        "this crate does not wait for events",
+    ),
 ];
 
 /// Returns every dependency that the table in `ARCHITECTURE.md` does not allow, and every difference between the table and the

@@ -3,12 +3,12 @@
 //! The checks change nothing. They create no file, take no lock and send no request.
 
 mod authentication;
-mod data;
+mod data_dirs;
 mod encryption;
 mod finding;
 mod network;
-mod overridden;
-mod strays;
+mod overridden_settings;
+mod stray_logs;
 mod system;
 
 use config::{Config, Loaded};
@@ -30,9 +30,9 @@ pub fn examine(options: &Options) -> Vec<Finding> {
             findings.push(Finding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));
             findings
                 .extend(warnings.into_iter().map(|text| Finding::warn("config", text, "remove or correct the key")));
-            findings.extend(overridden::examine(&disk, &config));
-            let is_running = data::examine(&disk, &config, options.replaces_kafka, &mut findings);
-            findings.extend(strays::examine(&disk, &config));
+            findings.extend(overridden_settings::examine(&disk, &config));
+            let is_running = data_dirs::examine(&disk, &config, options.replaces_kafka, &mut findings);
+            findings.extend(stray_logs::examine(&disk, &config));
             network::examine(&config, options.metrics.as_deref(), is_running, &mut findings);
             encryption::examine(&disk, &config, options.tls.as_ref(), &mut findings);
             authentication::examine(&disk, &config, options, &mut findings);

@@ -11,11 +11,11 @@
 //! | `simulated/leading.rs` | fetches of followers, which wait for records |
 //! | `simulated/following.rs` | copies partitions from their leaders |
 
-mod following;
-mod leading;
-mod returning;
-mod starting;
-mod writing;
+mod follower;
+mod leader;
+mod log_writes;
+mod rejoin;
+mod startup;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -23,50 +23,48 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use cluster::peers::reports::isr_changes;
+use cluster::peers::{IsrChange, IsrChangeResults as Alterations};
 use config::{Replication, TopicConfig};
 use host::{Clock, Pool, Rng};
 use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
+use metrics::Metrics;
+use partitions::fetch::LeaderSide;
+use partitions::hosting::ReplicaIntegrity;
+use partitions::log_dirs::Trash;
+use partitions::partition::{FlushQueue, IsrChangeQueue, RetiredLog, TopicSettings};
+use partitions::replica_fetcher::{FollowedPartition, FollowerAppender};
+use partitions::view::{HostedPartition, HostedTopic, View};
 use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 use storage::{LastStop, Log, LogConfig, LogDir, SyncedTopics};
 use wire::messages::fetch::FetchRequest;
 
-use crate::control::Trash;
-use crate::fetching::sender::LeaderSide;
-use crate::followers::{Copier, Followed};
-use crate::integrity::Integrity;
-use crate::metrics::Metrics;
-use crate::partition::alterations::AlterationQueue;
-use crate::partition::flushing::FlushQueue;
-use crate::partition::{Retired, TopicSettings};
-use crate::peers::altering::{self, Outcomes as Alterations, Wanted};
-use crate::view::{HostedPartition, HostedTopic, View};
-
-pub use crate::followers::PartitionKey;
-pub use crate::partition::Partition;
-pub use crate::start::founding::{Membership, NO_ANSWER, NodeState, Step};
-pub use crate::start::joining::JoinError;
-use following::Leaders;
-use leading::Sessions;
-pub use leading::{LeaderAnswer, ParkedFetch};
-pub use returning::{Origin, Place, worth_asking};
-pub use starting::{Admissions, JoinRequest, StartedNode, StartingNode};
-pub use writing::Appended;
+pub use crate::start::bootstrap_decision::{Membership, NO_ANSWER, NodeState, Step};
+pub use cluster::membership::join_decision::JoinError;
+use follower::Leaders;
+use leader::Sessions;
+pub use leader::{LeaderAnswer, ParkedFetch};
+pub use log_writes::Appended;
+pub use partitions::partition::Partition;
+pub use partitions::replica_fetcher::PartitionKey;
+pub use rejoin::{Origin, Place, worth_asking};
+pub use startup::{Admissions, JoinRequest, StartedNode, StartingNode};
 
 /// The replicas on one simulated broker.
 pub struct Replicas {
     view: View,
-    copier: Copier,
-    integrity: Integrity,
+    copier: FollowerAppender,
+    integrity: ReplicaIntegrity,
     /// `true` once the logs were opened for the first time.
     is_open: bool,
     /// The threads that flush logs, of which there are none: the pool flushes at once.
     _flush_pool: Arc<Pool>,
     flush_queue: FlushQueue<Partition>,
-    alterations: AlterationQueue<Partition>,
+    alterations: IsrChangeQueue<Partition>,
     /// The changes of in-sync sets that are requested at the moment.
-    requested: Vec<Wanted>,
+    requested: Vec<IsrChange>,
     /// The time of the next search for followers that have fallen behind.
     next_look: Duration,
     leaders: Leaders,
@@ -86,12 +84,12 @@ impl Replicas {
         let trash = Trash::new(dir.0.disk().clone(), Arc::new(Pool::inline()));
         Replicas {
             view: View::default(),
-            copier: Copier { this, settings, trash, throttles: Arc::default(), metrics },
-            integrity: Integrity::read(this, [dir]),
+            copier: FollowerAppender { this, settings, trash, throttles: Arc::default(), metrics },
+            integrity: ReplicaIntegrity::read(this, [dir]),
             is_open: false,
             _flush_pool: flush_pool,
             flush_queue,
-            alterations: AlterationQueue::default(),
+            alterations: IsrChangeQueue::default(),
             requested: Vec::new(),
             next_look: Duration::ZERO,
             leaders: Leaders::default(),
@@ -169,7 +167,7 @@ impl Replicas {
             if let Some(leader) = metadata.leader.filter(|leader| is_new && *leader != this) {
                 let damaged = partition.drop_damage(metadata, this);
                 damaged.into_iter().for_each(|path| self.copier.trash.add(path, now));
-                self.leaders.follow(Followed::new(&hosted.name, partition, leader, metadata.leader_epoch));
+                self.leaders.follow(FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch));
             }
         }
     }
@@ -224,7 +222,7 @@ impl Replicas {
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.
     pub fn compact(&self, rng: &Rng) -> bool {
-        writing::compact(&self.view, &self.copier, rng)
+        log_writes::compact(&self.view, &self.copier, rng)
     }
 
     /// Returns the cluster metadata that are in force.
@@ -255,7 +253,7 @@ impl Replicas {
 
     /// Returns the response to a fetch once there are records or other news, or at once if `is_expired`.
     pub fn answer(&self, fetch: &ParkedFetch, is_expired: bool) -> Option<LeaderAnswer> {
-        leading::answer(&self.view, fetch, is_expired)
+        leader::answer(&self.view, fetch, is_expired)
     }
 
     /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to [`Replicas::altered`].
@@ -272,15 +270,17 @@ impl Replicas {
             Poll::Pending => return None,
         };
         partitions.sort_by_key(|partition| (partition.topic_id(), partition.index()));
-        self.requested = altering::wanted(partitions, self.view.image(), self.copier.settings.max_lag, self.now());
-        (!self.requested.is_empty()).then(|| altering::intent(&self.requested, self.copier.this, self.broker_epoch()))
+        self.requested = isr_changes::wanted(partitions, self.view.image(), self.copier.settings.max_lag, self.now());
+        (!self.requested.is_empty())
+            .then(|| isr_changes::intent(&self.requested, self.copier.this, self.broker_epoch()))
     }
 
     /// Tells the leaders the results of their latest request; `None` if no controller has answered.
     pub fn altered(&mut self, results: Option<Vec<Result<AlteredPartition, Refusal>>>) {
         let wanted = std::mem::take(&mut self.requested);
-        let outcomes = results.map_or_else(Alterations::new, |results| altering::outcomes_of_reply(results, &wanted));
-        if !altering::settle(&wanted, outcomes, &self.alterations) {
+        let outcomes =
+            results.map_or_else(Alterations::new, |results| isr_changes::outcomes_of_reply(results, &wanted));
+        if !isr_changes::settle(&wanted, outcomes, &self.alterations) {
             self.next_look = self.next_look.min(self.now() + PAUSE);
         }
     }
@@ -314,8 +314,8 @@ fn open_partitions(view: &View) -> impl Iterator<Item = Arc<Partition>> {
 fn retired(partitions: impl Iterator<Item = Arc<Partition>>) -> Vec<(PartitionKey, Log)> {
     let mut logs: Vec<_> = partitions
         .filter_map(|partition| match partition.retire() {
-            Retired::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
-            Retired::Already | Retired::Broken => None,
+            RetiredLog::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
+            RetiredLog::Already | RetiredLog::Broken => None,
         })
         .collect();
     logs.sort_by_key(|(key, _)| *key);

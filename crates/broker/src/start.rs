@@ -1,30 +1,19 @@
 //! Starts a node: reads the configuration, locks and identifies the data directories, opens the logs, and only then serves
 //! clients.
 
-pub(crate) mod address;
-mod asking;
-pub(crate) mod beginning;
+pub mod bootstrap_decision;
 mod coordinators;
-pub(crate) mod directories;
-pub(crate) mod door;
-mod error;
-pub(crate) mod founding;
-pub(crate) mod identity;
-mod invited;
-pub(crate) mod joining;
-mod known_dirs;
-mod listening;
-mod questions;
-mod rejoining;
-pub(crate) mod replacing;
+mod credentials;
+pub mod directories;
+pub mod discovery;
+pub mod error;
+pub mod kafka_replacement;
+pub mod meta_properties;
+pub mod metadata_source;
 mod replication;
-pub(crate) mod returning;
-mod security;
-mod settings;
-pub(crate) mod source;
-pub(crate) mod threads;
-mod to_controllers;
-mod waiting;
+mod settings_files;
+mod sockets;
+pub mod threads;
 
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -34,49 +23,53 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use access::Authorizer;
+use api::clients::Clients;
+use api::log_levels::LogLevels;
+use api::node::{Node, random_id};
+use api::pools::Pools;
+use api::turn::RequestService;
 use arc_swap::ArcSwap;
+use cluster::Cluster;
+use cluster::control::ControllerThread;
+use cluster::features;
+use cluster::log_dir_moves::LogDirMoves;
+use cluster::membership::own_addresses::endpoints;
+use cluster::membership::peer_admission::PeerAdmission;
+use cluster::membership::pending_nodes::PendingNodes;
+use cluster::peers::{BrokerLifecycle, LifecycleEnd, MetadataFetcher, ReplicaDirs};
+use cluster::producer_ids::ProducerIds;
 use config::{Authorization, Config, Sources};
-use host::{Clock, Disk, Pool, Rng};
+use coordinator_runtime::Coordinators;
+use host::{Clock, Disk, Rng};
 use metadata::Image;
 use metadata::decide::RegisterBroker;
+use metrics::Metrics;
 use net::http::HttpServer;
-use net::{BLOCKING_CALLS_MAX, BlockingPool};
+use partitions::Partitions;
+use partitions::fetch::FetchSessions;
+use partitions::log_dirs::Trash;
+use partitions::view::View;
 use record::Uuid;
+use security::Security;
 use tokio::sync::watch;
 
-use crate::audit_threads::{AuditThreads, OpenAuditLog};
-use crate::authentication::{NodeLogin, ScramUser, SignersThread};
-use crate::connection_limits::LimitsInForce;
-use crate::control::{ControllerThread, HostingThread, PartitionMoves, Trash};
-use crate::delegation::Delegation;
-use crate::encryption::{EncryptedListener, Encryption, RenewalThread, ServeTls};
-use crate::features;
-use crate::fetching::sessions::FetchSessions;
-use crate::log_levels::LogLevels;
-use crate::log_threads::LogThreads;
-use crate::metrics::Metrics;
-use crate::newcomers::Newcomers;
-use crate::node::{Node, random_id};
-use crate::observe::{self, Observed, Serving};
-use crate::open_doors::{self, Guard};
-use crate::peers::{Follower, LifeEnd, Living, ReplicaDirs};
-use crate::producer_ids::ProducerIds;
-use crate::quotas::Quotas;
-use crate::recompression_budget::RecompressionBudget;
-use crate::running::{CoordinatorThreads, RunningNode};
-use crate::telemetry::Telemetry;
-use crate::turn::RequestService;
-use crate::view::View;
-use address::endpoints;
-use beginning::{Beginning, Search};
+use crate::monitoring::{MonitoredNode, ServingParts, http_endpoints};
+use crate::running_node::{CoordinatorThreads, RunningNode};
+use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
+use crate::threads::hosting::HostingThread;
+use crate::threads::log_maintenance::LogThreads;
+use credentials::{CredentialSources, Credentials};
 use directories::Directories;
-use door::Doors;
-pub use error::StartError;
-use invited::{Invited, get_certificate};
-use listening::Sockets;
-use replacing::Replaced;
+use discovery::cluster_search::{ClusterPlacement, ClusterSearch};
+use discovery::invitation::{InvitationOptions, get_certificate};
+use error::StartError;
+use kafka_replacement::KafkaRole;
 use replication::{Routes, replication_parts};
-use security::{Security, SecuritySources};
+use security::authentication::{JwksThread, NodeLogin, ScramUser, TokenSecrets};
+use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeTls};
+use security::listeners::insecure::{self, ListenerProtection};
+use security::quotas::Quotas;
+use sockets::Sockets;
 use threads::{ThreadParts, start_threads};
 
 /// The longest time for which a start waits until the controllers know the log directories of its replicas.
@@ -155,35 +148,39 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     // Serves while the node waits for others and recovers its logs, so that no supervisor takes it for dead.
     let endpoint = options.metrics.as_ref().map(|address| metrics_server(address, &observed)).transpose()?;
     get_certificate(&disk, &config, &addresses, &invited(options))?;
-    let beginning = beginning::find(Search {
+    let beginning = discovery::cluster_search::find(ClusterSearch {
         disk: &disk,
         config: &config,
         addresses: &addresses,
         listeners: handles,
         authority: options.join_authority.as_deref(),
         serve: options.tls.as_ref(),
-        continues_kafka: directories.replaced == Some(Replaced::Controller),
+        continues_kafka: directories.replaced == Some(KafkaRole::Controller),
         login: options.login.as_ref(),
     })?;
     config.node_id = beginning.node;
-    let Prepared { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, living } =
-        prepare(Bound { disk, config, beginning: &beginning, directories, addresses: &addresses }, &observed, options)?;
+    let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, living } =
+        prepare(
+            BoundNode { disk, config, beginning: &beginning, directories, addresses: &addresses },
+            &observed,
+            options,
+        )?;
     let requests = Arc::new(RequestService(Arc::clone(&node)));
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
     let server = net::Server::start(net_config(&node.config), listeners, requests).map_err(StartError::Threads)?;
-    let renewal =
-        RenewalThread::start(Arc::clone(&node.certificates), encryption.authority).map_err(StartError::Threads)?;
-    let signers = SignersThread::start(node.authentication.signers()).map_err(StartError::Threads)?;
+    let renewal = RenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
+        .map_err(StartError::Threads)?;
+    let signers = JwksThread::start(node.security.authentication.signers()).map_err(StartError::Threads)?;
     // Clients that connect now wait until the logs are open. Other nodes are served at once, because this node may need them.
     let (incarnation, images) = (living.registration.incarnation, living.images.clone());
     begin_life(&node, follower, living, beginning.names_others).map_err(StartError::Threads)?;
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
-    open_doors::warn(&node.config, &Guard::all(&node.config, &addresses, &protected));
-    node.authentication.warn(node.published.load().image());
-    let ignored = config::dynamic::ignored_protection(&node.config, node.published.load().image());
+    insecure::warn(&node.config, &ListenerProtection::all(&node.config, &addresses, &protected));
+    node.security.authentication.warn(node.partitions.published.load().image());
+    let ignored = config::dynamic::ignored_protection(&node.config, node.partitions.published.load().image());
     ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
-    crate::node_status::warn_of_overridden(&node);
+    api::handlers::cluster::node_status::warn_of_overridden(&node);
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,
@@ -213,21 +210,21 @@ fn with_tls(sockets: Vec<net::Listener>, protected: &[Option<Arc<EncryptedListen
 }
 
 /// Returns the parts of the node that health checks and metrics observe once it serves clients.
-fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedListener>>]) -> Serving {
-    Serving {
+fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedListener>>]) -> ServingParts {
+    ServingParts {
         broker: node.config.broker_id(),
-        published: Arc::clone(&node.published),
-        peers: node.peers.clone(),
+        published: Arc::clone(&node.partitions.published),
+        peers: node.cluster.peers.clone(),
         loops: server.observers(),
-        coordinators: Some(Arc::clone(&node.coordinators)),
-        transactions: Some(Arc::clone(&node.transactions)),
+        coordinators: Some(Arc::clone(&node.coordinators.groups)),
+        transactions: Some(Arc::clone(&node.coordinators.transactions)),
         encrypted: protected.iter().flatten().cloned().collect(),
-        logins: node.authentication.listeners.iter().flatten().cloned().collect(),
+        logins: node.security.authentication.listeners.iter().flatten().cloned().collect(),
     }
 }
 
-fn invited(options: &Options) -> Invited<'_> {
-    Invited {
+fn invited(options: &Options) -> InvitationOptions<'_> {
+    InvitationOptions {
         serve: options.tls.as_ref(),
         invitation: options.invitation.as_deref(),
         login: options.login.as_ref(),
@@ -235,8 +232,8 @@ fn invited(options: &Options) -> Invited<'_> {
     }
 }
 
-fn observed(config: &Config, options: &Options) -> Observed {
-    Observed {
+fn observed(config: &Config, options: &Options) -> MonitoredNode {
+    MonitoredNode {
         metrics: Metrics::new(Clock::real()),
         data_dirs: config.log_dirs.clone(),
         partitions_max: options.metrics_partitions.unwrap_or(PARTITION_SERIES_MAX),
@@ -247,18 +244,19 @@ fn observed(config: &Config, options: &Options) -> Observed {
 }
 
 /// Starts the HTTP server for metrics and health checks on `address`, which is `HOST:PORT`.
-fn metrics_server(address: &str, observed: &Arc<Observed>) -> Result<HttpServer, StartError> {
+fn metrics_server(address: &str, observed: &Arc<MonitoredNode>) -> Result<HttpServer, StartError> {
     let failed = |source| StartError::Address { address: address.to_owned(), source };
     let resolved = address.to_socket_addrs().map_err(failed)?.next();
     let resolved = resolved.ok_or_else(|| failed(io::Error::from(io::ErrorKind::AddrNotAvailable)))?;
     let listener = net::bind(resolved).map_err(|error| StartError::Metrics(error.to_string()))?;
-    let server = HttpServer::start(listener, observe::handler(Arc::clone(observed))).map_err(StartError::Threads)?;
+    let server =
+        HttpServer::start(listener, http_endpoints::handler(Arc::clone(observed))).map_err(StartError::Threads)?;
     tracing::info!("serving metrics and health checks on http://{}/metrics, /health and /ready", server.local_addr());
     Ok(server)
 }
 
 /// Reads the configuration file, and collects the settings from all options.
-pub(crate) fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartError> {
+pub fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartError> {
     let read = |path: &PathBuf| {
         let bytes = disk.read(path).map_err(|source| StartError::ConfigFile { path: path.clone(), source })?;
         let name = path.display().to_string();
@@ -270,7 +268,7 @@ pub(crate) fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartEr
         environment: options.environment.clone(),
         reads_environment: options.reads_environment,
         is_container: options.is_container,
-        files: settings::files(disk),
+        files: settings_files::files(disk),
         overrides: options.overrides.clone(),
         data_dirs: options.data_dirs.clone(),
         listen: options.listen.clone(),
@@ -284,20 +282,25 @@ pub(crate) fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartEr
 
 /// Begins the life of the node's broker in its cluster. A node that decides alone has registered its broker already, and one that is
 /// only a controller has none.
-fn begin_life(node: &Node, follower: Option<Follower>, living: Living, names_others: bool) -> io::Result<()> {
+fn begin_life(
+    node: &Node,
+    follower: Option<MetadataFetcher>,
+    living: BrokerLifecycle,
+    names_others: bool,
+) -> io::Result<()> {
     if let Some(follower) = follower {
-        node.peers.start()?;
-        node.peers.follow(follower, living);
+        node.cluster.peers.start()?;
+        node.cluster.peers.follow(follower, living);
         return Ok(());
     }
     if !node.config.cluster.roles.broker {
-        node.peers.start()?;
-        node.peers.retire_broker(living.images);
+        node.cluster.peers.start()?;
+        node.cluster.peers.retire_broker(living.images);
         return Ok(());
     }
-    node.peers.set_living(living);
+    node.cluster.peers.set_living(living);
     // Nodes that the settings name may know that this one is an old backup.
-    if node.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.peers.start() }
+    if node.cluster.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.cluster.peers.start() }
 }
 
 /// Waits until the logs of the node are open, and until its broker is in service as the process with the id `incarnation`. Returns what
@@ -309,15 +312,15 @@ fn wait_until_in_service(
     images: watch::Receiver<Arc<Image>>,
 ) -> Result<String, StartError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(StartError::Threads)?;
-    let ended = node.peers.cluster_error(&node.config.authorization, images.clone());
+    let ended = node.cluster.peers.cluster_error(&node.config.authorization, images.clone());
     runtime.block_on(async {
         let in_service = async {
             let durability = hosting.opened().await.ok_or(StartError::Stopped)??;
-            node.peers.start_reports().map_err(StartError::Threads)?;
+            node.cluster.peers.start_reports().map_err(StartError::Threads)?;
             if !node.config.cluster.roles.broker {
                 return Ok("as a controller without partitions, each decision is on disk".to_owned());
             }
-            node.peers.in_service(incarnation, images.clone()).await;
+            node.cluster.peers.in_service(incarnation, images.clone()).await;
             until_directories_are_known(node, images).await;
             Ok(durability)
         };
@@ -326,7 +329,7 @@ fn wait_until_in_service(
             biased;
             error = ended => Err(StartError::Cluster(error)),
             durability = in_service => durability,
-            end = node.peers.life_ended() => Err(StartError::NotTaken(refusal(end))),
+            end = node.cluster.peers.life_ended() => Err(StartError::NotTaken(refusal(end))),
         }
     })
 }
@@ -334,25 +337,26 @@ fn wait_until_in_service(
 /// Waits until the controllers know in which log directories the replicas of this node are. After a directory got another id, its
 /// partitions have no leader before.
 async fn until_directories_are_known(node: &Node, mut images: watch::Receiver<Arc<Image>>) {
-    let replicas = ReplicaDirs { dirs: Arc::clone(&node.log_dirs), published: Arc::clone(&node.published) };
+    let replicas =
+        ReplicaDirs { dirs: Arc::clone(&node.partitions.log_dirs), published: Arc::clone(&node.partitions.published) };
     let known =
         async { while !replicas.unreported(node.config.node_id).is_empty() && images.changed().await.is_ok() {} };
     // Clients of other partitions must not wait for a report that the controllers refuse.
     let _ = tokio::time::timeout(DIRECTORIES_MAX, known).await;
 }
 
-fn refusal(end: LifeEnd) -> String {
+fn refusal(end: LifecycleEnd) -> String {
     match end {
-        LifeEnd::Refused(refusal) => refusal.to_string(),
-        LifeEnd::Stopped { .. } => "the node was stopped during its start".to_owned(),
+        LifecycleEnd::Refused(refusal) => refusal.to_string(),
+        LifecycleEnd::Stopped { .. } => "the node was stopped during its start".to_owned(),
     }
 }
 
 /// A starting node that has its directories, its listening sockets and its place in the cluster.
-struct Bound<'a> {
+struct BoundNode<'a> {
     disk: Disk,
     config: Config,
-    beginning: &'a Beginning,
+    beginning: &'a ClusterPlacement,
     directories: Directories,
     /// The addresses on which the node listens, in the order of `config.listeners`.
     addresses: &'a [SocketAddr],
@@ -360,64 +364,61 @@ struct Bound<'a> {
 
 /// Opens the metadata log and starts the threads of the node, which open the logs of all partitions. Only the listeners are missing
 /// then.
-fn prepare(bound: Bound<'_>, observed: &Observed, options: &Options) -> Result<Prepared, StartError> {
-    let Bound { disk, config, beginning, mut directories, addresses } = bound;
+fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) -> Result<PreparedNode, StartError> {
+    let BoundNode { disk, config, beginning, mut directories, addresses } = bound;
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
-    let joined = source::open((&disk, &config, &rng, &clock), beginning, &mut directories, addresses)?;
+    let joined = metadata_source::open((&disk, &config, &rng, &clock), beginning, &mut directories, addresses)?;
     let (cluster, directory, stored) = (joined.cluster, joined.directory, joined.source.image());
     let registration = registration(&config, addresses, cluster, directories.log_dir_ids(), &rng);
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
-    let Security { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
-        security((&disk, &config, &rng, &clock), options, beginning, addresses, stored, &published)?;
-    let (pool, look_ups) = (open_pool("pool")?, open_pool("look-up")?);
-    let trash = Trash::new(disk.clone(), Arc::clone(&pool));
+    let Credentials { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
+        open_credentials((&disk, &config, &rng, &clock), options, beginning, addresses, stored, &published)?;
+    let pools = Pools::start().map_err(StartError::Threads)?;
+    let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
     let (replication, Routes { to_coordinators: route, to_replicas, to_audit_topic }) =
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);
-    let (followers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
+    let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
     let (first_users, view) = (first_users(options, &config, beginning, &rng), Arc::clone(&published));
     let parts =
         ThreadParts { joined, protection, first_users, registration, directories, published: view, replication, route };
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
-    let node = Arc::new(Node {
-        cluster_id: cluster,
-        connection_limits: LimitsInForce::default(),
-        quotas: Quotas::new(clock.clone(), config.quotas),
-        clock,
-        rng,
-        blocking_work: BlockingPool::new(&pool, BLOCKING_CALLS_MAX),
-        residency_queries: BlockingPool::new(&pool, 1),
-        disk_lookups: BlockingPool::new(&look_ups, BLOCKING_CALLS_MAX),
-        pool,
-        moves: PartitionMoves::new(&started.log_dirs, started.source.control.clone()).map_err(StartError::Threads)?,
-        log_dirs: started.log_dirs,
-        trash,
+    let peer_admission =
+        PeerAdmission::new(&config, addresses, beginning.names_others, &started.quorum.borrow().status);
+    let cluster = Cluster {
+        id: cluster,
+        directory_id: directory,
+        log_dir_moves: LogDirMoves::new(&started.log_dirs, started.source.control.clone())
+            .map_err(StartError::Threads)?,
         control: started.source.control,
-        producer_ids: ProducerIds::default(),
-        recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
-        fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
-        coordinators: started.coordinators.groups,
-        transactions: started.coordinators.transactions,
-        audit: audit.log.clone(),
-        authentication,
-        certificates,
-        telemetry: Telemetry::default(),
-        published,
-        doors: Doors::new(&config, addresses, beginning.names_others, &started.quorum.clone().borrow().status),
         quorum: started.quorum,
         metadata_log: started.source.metadata_log,
-        logs_open: started.logs_open,
-        directory,
-        newcomers: Newcomers::default(),
         peers: started.peers,
-        followers,
-        throttles,
+        peer_admission,
+        pending_nodes: PendingNodes::default(),
+        producer_ids: ProducerIds::default(),
+    };
+    let (log_dirs, logs_open) = (started.log_dirs, started.logs_open);
+    let fetch_sessions = FetchSessions::new(config.fetch_sessions_max);
+    let quotas = Quotas::new(clock.clone(), config.quotas);
+    let node = Arc::new(Node {
+        clock,
+        rng,
+        pools,
+        partitions: Partitions { published, log_dirs, trash, logs_open, fetch_sessions, replica_fetchers, throttles },
+        coordinators: Coordinators {
+            groups: started.coordinators.groups,
+            transactions: started.coordinators.transactions,
+        },
+        cluster,
+        security: Security { authentication, certificates, audit: audit.log.clone(), quotas },
+        clients: Clients::new(&config),
         metrics,
         log_levels: options.log_levels.clone(),
         config,
     });
     let tasks = LogThreads::start(&node, started.signals.into_iter(), to_replicas).map_err(StartError::Threads)?;
-    Ok(Prepared {
+    Ok(PreparedNode {
         audit: audit.start(&node, to_audit_topic).map_err(StartError::Threads)?,
         node,
         controller: started.source.thread,
@@ -432,7 +433,7 @@ fn prepare(bound: Bound<'_>, observed: &Observed, options: &Options) -> Result<P
 
 /// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the access rules in the `stored` metadata.
 fn first_view(config: &Config, stored: &Image) -> View {
-    let delegation = Delegation::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
+    let delegation = TokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
         Authorization::On(settings) => {
             let acls = stored.acls().iter().map(|(_, acl)| Arc::clone(acl));
@@ -443,23 +444,23 @@ fn first_view(config: &Config, stored: &Image) -> View {
     view.with_delegation(delegation)
 }
 
-fn open_audit_log(disk: &Disk, config: &Config, metrics: &Metrics) -> Result<OpenAuditLog, StartError> {
-    OpenAuditLog::open(disk, config, metrics).map_err(|source| {
+fn open_audit_log(disk: &Disk, config: &Config, metrics: &Metrics) -> Result<UnstartedAuditLog, StartError> {
+    UnstartedAuditLog::open(disk, config, metrics).map_err(|source| {
         let path = config.audit.file.clone().unwrap_or_default();
         StartError::Audit { path, source }
     })
 }
 
 /// Opens the certificates of the listeners, and the logins at them. `image` has the cluster metadata that the node has stored.
-fn security(
+fn open_credentials(
     (disk, config, rng, clock): (&Disk, &Config, &Rng, &Clock),
     options: &Options,
-    beginning: &Beginning,
+    beginning: &ClusterPlacement,
     addresses: &[SocketAddr],
     image: Arc<Image>,
     published: &Arc<ArcSwap<View>>,
-) -> Result<Security, StartError> {
-    Security::open(&SecuritySources {
+) -> Result<Credentials, StartError> {
+    Credentials::open(&CredentialSources {
         disk,
         config,
         serve: options.tls.as_ref(),
@@ -474,11 +475,7 @@ fn security(
     })
 }
 
-fn open_pool(name: &'static str) -> Result<Arc<Pool>, StartError> {
-    Pool::new(name, 2).map(Arc::new).map_err(StartError::Threads)
-}
-
-pub(crate) fn registration(
+pub fn registration(
     config: &Config,
     addresses: &[SocketAddr],
     cluster_id: Uuid,
@@ -502,7 +499,7 @@ pub(crate) fn registration(
 }
 
 /// The parts of a node that lacks only its listeners.
-struct Prepared {
+struct PreparedNode {
     node: Arc<Node>,
     /// The thread that changes the cluster metadata; `None` if this node has no controller.
     controller: Option<ControllerThread>,
@@ -512,15 +509,15 @@ struct Prepared {
     audit: AuditThreads,
     encryption: Encryption,
     /// The follower of the metadata log; `None` if this node has a controller.
-    follower: Option<Follower>,
+    follower: Option<MetadataFetcher>,
     /// The things with which the broker keeps itself registered once there are other nodes.
-    living: Living,
+    living: BrokerLifecycle,
 }
 
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.
-fn first_users(options: &Options, config: &Config, beginning: &Beginning, rng: &Rng) -> Vec<ScramUser> {
+fn first_users(options: &Options, config: &Config, beginning: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
     if beginning.cluster.is_none() {
-        let mut users = settings::users_of_variables(config, rng);
+        let mut users = settings_files::users_of_variables(config, rng);
         users.retain(|user| !options.add_scram.iter().any(|added| added.name == user.name && added.hash == user.hash));
         return [users, options.add_scram.clone()].concat();
     }

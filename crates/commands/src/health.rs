@@ -1,6 +1,6 @@
 //! `ottla health`: checks a running broker, for containers and scripts without curl.
 
-use broker::observe::ask;
+use broker::monitoring::ask;
 use serde_json::json;
 
 use crate::failure::Failure;

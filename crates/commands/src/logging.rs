@@ -33,7 +33,7 @@ pub fn start(filter: &str, format: Format) -> Result<LogLevels, Failure> {
 }
 
 fn parse(filter: &str) -> Result<EnvFilter, String> {
-    EnvFilter::builder().parse(filter).map_err(|error| error.to_string())
+    EnvFilter::builder().parse(LogLevels::with_modules(filter)).map_err(|error| error.to_string())
 }
 
 /// Returns the layer of `tracing` that writes the log lines to stderr in `format`.

@@ -4,19 +4,19 @@ use std::sync::Arc;
 
 use config::{Config, Listener};
 use host::{Disk, Rng};
+use security::authentication::{AuthenticationSources, SaslListener};
+use security::encryption::{ServeTls, configured, has_keystore};
+use security::listeners::insecure::{ListenerProtection, SecurityWarning, is_on_network, unlimited_users};
 use tls::ClientAuth;
 
 use super::finding::Finding;
 use super::network::resolve;
-use crate::authentication::{AuthenticationSources, SaslListener};
-use crate::encryption::{ServeTls, configured, has_keystore};
-use crate::open_doors::{Guard, OpenDoor, is_on_network, unlimited_users};
 use crate::start::Options;
 
 const SUBJECT: &str = "login";
 
 /// Reports for each listener how clients log in, and warns of doors that are open to others.
-pub(super) fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut Vec<Finding>) {
+pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut Vec<Finding>) {
     let (rng, login) = (Rng::os(), options.login.as_ref());
     let sources = AuthenticationSources { disk, config, login, rng: &rng, image: Arc::default() };
     let mut guards = Vec::new();
@@ -36,17 +36,17 @@ pub(super) fn examine(disk: &Disk, config: &Config, options: &Options, findings:
             false => "no login, so every client that can connect is served".to_owned(),
         };
         findings.push(match guard.open_door() {
-            Some(OpenDoor { danger, advice }) => Finding::warn(SUBJECT, format!("{what}: {danger}"), advice),
+            Some(SecurityWarning { danger, advice }) => Finding::warn(SUBJECT, format!("{what}: {danger}"), advice),
             None => Finding::ok(SUBJECT, format!("{what}: {text}")),
         });
     }
-    if let Some(OpenDoor { danger, advice }) = unlimited_users(&guards, &config.authorization) {
+    if let Some(SecurityWarning { danger, advice }) = unlimited_users(&guards, &config.authorization) {
         findings.push(Finding::warn("rights", danger, advice));
     }
 }
 
 /// Returns the protection that `listener` would have. `serve` is the option `--tls`.
-fn guard(config: &Config, listener: &Listener, serve: Option<&ServeTls>) -> Guard {
+fn guard(config: &Config, listener: &Listener, serve: Option<&ServeTls>) -> ListenerProtection {
     let address = resolve(listener.bind.bind_host(), listener.bind.port);
     let is_on_network = !address.is_ok_and(|address| !is_on_network(address));
     let is_set = config.listener_value(&listener.name, "ssl.client.auth").is_some();
@@ -57,5 +57,9 @@ fn guard(config: &Config, listener: &Listener, serve: Option<&ServeTls>) -> Guar
         (Ok(settings), _) => listener.is_encrypted && settings.client_auth == ClientAuth::Required,
         (Err(_), _) => false,
     };
-    Guard { is_on_network, is_encrypted: listener.is_encrypted, knows_users: listener.has_sasl || needs_certificate }
+    ListenerProtection {
+        is_on_network,
+        is_encrypted: listener.is_encrypted,
+        knows_users: listener.has_sasl || needs_certificate,
+    }
 }

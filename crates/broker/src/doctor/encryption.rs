@@ -2,10 +2,10 @@
 
 use config::Config;
 use host::{Clock, Disk};
+use security::encryption::{CertificateFiles, DIR, EncryptionError, ServeTls, configured, has_keystore};
 use tls::{Authority, MemberCertificate, Server, Settings};
 
 use super::finding::Finding;
-use crate::encryption::{CertificateFiles, DIR, EncryptionError, ServeTls, configured, has_keystore};
 
 const SUBJECT: &str = "tls";
 
@@ -13,7 +13,7 @@ const SUBJECT: &str = "tls";
 const DAYS_LOW: i64 = 14;
 
 /// Reports for each listener whether it is encrypted, and until when its certificates are valid. `serve` is the option `--tls`.
-pub(super) fn examine(disk: &Disk, config: &Config, serve: Option<&ServeTls>, findings: &mut Vec<Finding>) {
+pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeTls>, findings: &mut Vec<Finding>) {
     let now_ms = Clock::real().now_ms();
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);

@@ -14,7 +14,7 @@ const CONNECT_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Checks whether the ports of the listeners and of `--metrics` are free, and whether advertised addresses can be reached.
 /// `is_running` says that a broker uses the data directories, and therefore probably the ports.
-pub(super) fn examine(config: &Config, metrics: Option<&str>, is_running: bool, findings: &mut Vec<Finding>) {
+pub fn examine(config: &Config, metrics: Option<&str>, is_running: bool, findings: &mut Vec<Finding>) {
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);
         match resolve(listener.bind.bind_host(), listener.bind.port) {
@@ -38,7 +38,7 @@ pub(super) fn examine(config: &Config, metrics: Option<&str>, is_running: bool, 
 }
 
 /// Returns the first IP address of `host`, which is a name or an IP address.
-pub(super) fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
+pub fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
     (host, port).to_socket_addrs()?.next().ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
 }
 

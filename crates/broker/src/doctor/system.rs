@@ -14,7 +14,7 @@ const MEMORY_MIN: u64 = 256 << 20;
 const EPOCH_SECONDS_MIN: i64 = 1_704_067_200;
 
 /// Checks the limits, the clock and the kernel of the machine, and adds the results to `findings`.
-pub(super) fn examine(config: &Config, findings: &mut Vec<Finding>) {
+pub fn examine(config: &Config, findings: &mut Vec<Finding>) {
     findings.push(descriptors(config));
     findings.push(clock());
     findings.push(kernel());

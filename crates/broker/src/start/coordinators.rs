@@ -4,19 +4,20 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use config::Config;
+use coordinator_runtime::groups::{CoordinatorsThread, Dependencies, GroupCoordinators};
+use coordinator_runtime::transactions::{TransactionCoordinators, TransactionsThread};
 use host::Pool;
+use metrics::Metrics;
+use partitions::broker_connections::BrokerRoute;
+use partitions::view::View;
 
 use super::error::StartError;
-use crate::coordinators::{Coordinators, CoordinatorsThread, Dependencies};
-use crate::metrics::Metrics;
-use crate::running::CoordinatorThreads;
-use crate::transactions::{self, Route, TransactionCoordinators, TransactionsThread};
-use crate::view::View;
+use crate::running_node::CoordinatorThreads;
 
 /// The coordinators of a node, which have no groups and transactions yet.
 pub struct StartedCoordinators {
     /// The group coordinators.
-    pub groups: Arc<Coordinators>,
+    pub groups: Arc<GroupCoordinators>,
     /// The transaction coordinators.
     pub transactions: Arc<TransactionCoordinators>,
     /// The threads of both.
@@ -28,18 +29,18 @@ pub fn start_coordinators(
     config: &Config,
     published: &Arc<ArcSwap<View>>,
     metrics: &Arc<Metrics>,
-    route: Route,
+    route: BrokerRoute,
 ) -> Result<StartedCoordinators, StartError> {
     // A pool of its own, because a load takes long and must not delay other blocking work.
     let loads = Pool::new("loads", 1).map(Arc::new).map_err(StartError::Threads)?;
-    let groups = Arc::new(Coordinators::new(Dependencies {
+    let groups = Arc::new(GroupCoordinators::new(Dependencies {
         published: Arc::clone(published),
         pool: Arc::downgrade(&loads),
         metrics: Arc::clone(metrics),
         config: config.groups.clone(),
         broker: config.broker_id(),
     }));
-    let dependencies = transactions::Dependencies {
+    let dependencies = coordinator_runtime::transactions::Dependencies {
         published: Arc::clone(published),
         pool: Arc::downgrade(&loads),
         metrics: Arc::clone(metrics),

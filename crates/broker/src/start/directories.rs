@@ -3,21 +3,23 @@
 //! The node starts without a directory that cannot be read or written, unless that directory holds the metadata log. It refuses
 //! to start with a directory that belongs to another node, because that is a mistake in the configuration.
 
+mod known_dirs;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api::node::random_id;
 use config::Config;
 use host::{DirLock, Disk, Rng, system};
+use partitions::log_dirs::{LogDirs, in_parallel};
 use record::{BrokerId, Uuid};
 use storage::{LastStop, LogDir};
 
 use super::error::StartError;
-use super::identity::{self, IdentityError};
-use super::known_dirs::KnownDirs;
-use super::replacing::{self, Replaced};
-use crate::log_dirs::{LogDirs, in_parallel};
-use crate::node::random_id;
+use super::kafka_replacement::{self, KafkaRole};
+use super::meta_properties::{self, IdentityError};
+use known_dirs::KnownDirs;
 
 /// The data directories of a starting node: those of `log.dirs` and that of the metadata log.
 pub struct Directories {
@@ -32,7 +34,7 @@ pub struct Directories {
     /// The `directory.id` of each usable directory, with the directory's index in `dirs`. Empty before [`Directories::identify`].
     ids: Vec<(usize, Uuid)>,
     /// The part that a stopped node of Apache Kafka had in its cluster, if this start takes over its directories.
-    pub replaced: Option<Replaced>,
+    pub replaced: Option<KafkaRole>,
     /// The locks on the data directories, which keep other processes out. They must be held while the node runs.
     pub locks: Vec<DirLock>,
 }
@@ -69,15 +71,15 @@ impl Directories {
             locks: Vec::new(),
         };
         if replaces_kafka {
-            taken.replaced = replacing::examine(disk, config, &taken.log_dirs())?;
+            taken.replaced = kafka_replacement::examine(disk, config, &taken.log_dirs())?;
         }
         if taken.replaced.is_none() {
             taken.refuse_foreign(disk)?;
         }
         taken.lock(disk)?;
         hide_metadata(disk, metadata_dir);
-        if taken.replaced == Some(Replaced::Broker) {
-            identity::begin_to_follow(disk, &config.metadata_dir)?;
+        if taken.replaced == Some(KafkaRole::Broker) {
+            meta_properties::begin_to_follow(disk, &config.metadata_dir)?;
         }
         Ok(taken)
     }
@@ -91,11 +93,11 @@ impl Directories {
 
     fn refuse_foreign(&mut self, disk: &Disk) -> Result<(), StartError> {
         let metadata_dir = self.dirs[self.metadata].path.clone();
-        let has_metadata = identity::refuse_foreign(disk, &metadata_dir)?;
+        let has_metadata = meta_properties::refuse_foreign(disk, &metadata_dir)?;
         let metadata = self.metadata;
         for index in self.usable().into_iter().filter(|index| *index != metadata) {
             let path = &self.dirs[index].path;
-            let refused = unless_io(identity::refuse_foreign_beside(disk, path, &metadata_dir, has_metadata))?;
+            let refused = unless_io(meta_properties::refuse_foreign_beside(disk, path, &metadata_dir, has_metadata))?;
             self.unless_faulty(index, refused)?;
         }
         Ok(())
@@ -130,7 +132,7 @@ impl Directories {
         let known = KnownDirs::read(disk, &metadata_dir)?;
         let mut ids = Vec::new();
         for index in self.usable() {
-            let id = unless_io(identity::id_of(disk, &self.dirs[index].path, node, cluster))?;
+            let id = unless_io(meta_properties::id_of(disk, &self.dirs[index].path, node, cluster))?;
             ids.extend(self.unless_faulty(index, id)?.map(|id| (index, id)));
         }
         let found: Vec<Uuid> = ids.iter().filter_map(|(_, id)| *id).collect();
@@ -143,7 +145,7 @@ impl Directories {
             // Early versions of Apache Kafka wrote no `directory.id`.
             let id = id.filter(|id| *id != Uuid::ZERO);
             let new_id = || if index == self.metadata { metadata_id } else { random_id(rng) };
-            let id = id.map_or_else(|| identity::write(disk, &path, node, cluster, new_id()), Ok);
+            let id = id.map_or_else(|| meta_properties::write(disk, &path, node, cluster, new_id()), Ok);
             let Some(id) = self.unless_faulty(index, id)? else { continue };
             if let Some((one, _)) = named.iter().find(|(_, other)| *other == id) {
                 return Err(IdentityError::Copy { one: one.clone(), other: path, id }.into());
@@ -236,7 +238,7 @@ fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, Start
 /// are all data directories of the node.
 pub fn refuse_lost(disk: &Disk, metadata_dir: &Path, dir: &Path, dirs: &[PathBuf]) -> Result<(), StartError> {
     let known = KnownDirs::read(disk, metadata_dir)?;
-    let id_of = |dir: &Path| identity::stored_id(disk, dir);
+    let id_of = |dir: &Path| meta_properties::stored_id(disk, dir);
     // Other checks report a directory that cannot be read.
     if !matches!(id_of(dir), Ok(None)) {
         return Ok(());
@@ -251,7 +253,7 @@ fn hide_metadata(disk: &Disk, dir: &Path) {
     let is_metadata = |name: &str| {
         let is_set_aside = name.ends_with("-old") || name.ends_with(".tmp");
         let name = if is_set_aside { name.split('.').next().unwrap_or(name) } else { name };
-        [identity::METADATA, "__cluster_metadata-0", "bootstrap.checkpoint"].contains(&name)
+        [meta_properties::METADATA, "__cluster_metadata-0", "bootstrap.checkpoint"].contains(&name)
     };
     // The next steps of the start report a directory that can't be read.
     for entry in disk.read_dir(dir).unwrap_or_default().iter().filter(|entry| is_metadata(&entry.name)) {

@@ -3,16 +3,16 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use cluster::control::ControlError;
+use cluster::membership::cluster_error::ClusterError;
 use config::ConfigError;
+use partitions::log_dirs::DuplicateLogError;
+use security::authentication::AuthenticationError;
+use security::encryption::EncryptionError;
 
-use super::founding::FoundingError;
-use super::identity::IdentityError;
-use super::replacing::ReplaceError;
-use crate::authentication::AuthenticationError;
-use crate::control::ControlError;
-use crate::encryption::EncryptionError;
-use crate::log_dirs::DuplicateLogError;
-use crate::peers::ClusterError;
+use super::bootstrap_decision::FoundingError;
+use super::kafka_replacement::ReplaceError;
+use super::meta_properties::IdentityError;
 
 /// The reason why a node did not start. The text says what to do.
 #[derive(Debug, thiserror::Error)]

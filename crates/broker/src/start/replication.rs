@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use config::Config;
+use metrics::Metrics;
 use net::outgoing::{Backoff, ConnectOptions, LinkOptions, Protection};
-
-use crate::control::{ReplicationParts, Trash};
-use crate::followers::{Copier, Followers, Surroundings};
-use crate::metrics::Metrics;
-use crate::partition::alterations::AlterationQueue;
-use crate::throttle::Throttles;
-use crate::transactions::Route;
-use crate::view::View;
+use partitions::broker_connections::BrokerRoute;
+use partitions::hosting::ReplicationParts;
+use partitions::log_dirs::Trash;
+use partitions::partition::IsrChangeQueue;
+use partitions::replica_fetcher::{FetcherContext, FollowerAppender, ReplicaFetchers};
+use partitions::replication_throttle::ReplicationThrottles;
+use partitions::view::View;
 
 /// The longest time to open a connection to a leader. One that doesn't respond for longer is probably down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,9 +26,9 @@ const TRANSACTION_REQUESTS_MAX: usize = 1024;
 
 /// Returns the way to other brokers for one `purpose`, which is in the client id of its connections. `protection` is that of connections
 /// between brokers.
-fn route(config: &Config, protection: &Protection, published: &Arc<ArcSwap<View>>, purpose: &str) -> Route {
+fn route(config: &Config, protection: &Protection, published: &Arc<ArcSwap<View>>, purpose: &str) -> BrokerRoute {
     let link = link_options(config, protection.clone(), format!("ottla-{purpose}-{}", config.node_id));
-    Route {
+    BrokerRoute {
         published: Arc::clone(published),
         listener: config.cluster.listener_between_brokers.clone(),
         link: LinkOptions { requests_max: TRANSACTION_REQUESTS_MAX, ..link },
@@ -54,11 +54,11 @@ fn link_options(config: &Config, protection: Protection, client_id: String) -> L
 /// The ways of this node to other brokers.
 pub struct Routes {
     /// The way of its transaction coordinators.
-    pub to_coordinators: Route,
+    pub to_coordinators: BrokerRoute,
     /// The way of its scrubber.
-    pub to_replicas: Route,
+    pub to_replicas: BrokerRoute,
     /// The way of its audit log.
-    pub to_audit_topic: Route,
+    pub to_audit_topic: BrokerRoute,
 }
 
 /// Returns the parts of the node that replicate its partitions, and its ways to other brokers. `protection` is that of connections between brokers.
@@ -69,13 +69,13 @@ pub fn replication_parts(
     trash: &Trash,
     metrics: &Arc<Metrics>,
 ) -> (ReplicationParts, Routes) {
-    let (settings, throttles) = (config.replication.clone(), Arc::new(Throttles::default()));
+    let (settings, throttles) = (config.replication.clone(), Arc::new(ReplicationThrottles::default()));
     let link = link_options(config, protection.clone(), format!("ottla-follower-{}", config.node_id));
-    let surroundings = Surroundings {
+    let surroundings = FetcherContext {
         published: Arc::clone(published),
         listener: config.cluster.listener_between_brokers.clone(),
         link,
-        copier: Copier {
+        copier: FollowerAppender {
             this: config.node_id,
             settings,
             trash: trash.clone(),
@@ -84,8 +84,8 @@ pub fn replication_parts(
         },
     };
     let parts = ReplicationParts {
-        followers: Followers::new(surroundings),
-        alterations: AlterationQueue::default(),
+        followers: ReplicaFetchers::new(surroundings),
+        alterations: IsrChangeQueue::default(),
         throttles,
         rates: config.replication.rates,
     };

@@ -5,41 +5,40 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender};
 
 use arc_swap::ArcSwap;
+use cluster::control::{Control, ControllerDriver, ControllerThread, HostingInbox, QuorumState};
+use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::own_addresses::listener_for_nodes;
+use cluster::membership::roster_exchange::NodeOrigin;
+use cluster::peers::{BrokerLifecycle, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};
 use config::{Authorization, Config};
 use controller::MetadataLogReader;
 use host::{Disk, Pool};
 use metadata::decide::RegisterBroker;
 use metadata::features::ONLY_CONTROLLER;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
+use metrics::Metrics;
 use net::outgoing::Protection;
 use observer::Timing;
+use partitions::broker_connections::BrokerRoute;
+use partitions::hosting::{HostedLogs, LogOpener, LogsOpen, ReplicaIntegrity, ReplicationParts};
+use partitions::log_dirs::{LogDirs, Trash};
+use partitions::maintenance::periodic_tasks::{TasksSignal, signal_channel};
+use partitions::partition::FLUSHES_MAX;
+use partitions::view::View;
+use security::authentication::ScramUser;
 use tokio::sync::watch;
 
-use super::address::listener_for_nodes;
 use super::coordinators::{StartedCoordinators, start_coordinators};
 use super::directories::Directories;
 use super::error::StartError;
-use super::source::{Joined, MetadataSource};
-use crate::authentication::ScramUser;
-use crate::control::{
-    Control, ControllerThread, Decisions, Following, Hosting, HostingThread, Inbox, LogOpener, QuorumState,
-    ReplicationParts, Trash,
-};
-use crate::integrity::Integrity;
-use crate::log_dirs::LogDirs;
-use crate::logs_open::LogsOpen;
-use crate::metrics::Metrics;
-use crate::observe::Observed;
-use crate::partition::flushing::FLUSHES_MAX;
-use crate::peers::{ClusterError, Connecting, Follower, LedPartitions, Living, Origin, Peers, ReplicaDirs};
-use crate::tasks::{TasksSignal, signal_channel};
-use crate::transactions::Route;
-use crate::view::View;
+use super::metadata_source::{JoinedCluster, MetadataSource};
+use crate::monitoring::MonitoredNode;
+use crate::threads::hosting::{HostingThread, MetadataApplier};
 
 /// The parts of a starting node that go to its threads for metadata, partitions and groups.
 pub struct ThreadParts {
     /// The cluster of the node, with the source of its metadata.
-    pub joined: Joined,
+    pub joined: JoinedCluster,
     /// The protection of connections to other nodes.
     pub protection: Protection,
     /// The users of SCRAM that a new cluster begins with.
@@ -53,7 +52,7 @@ pub struct ThreadParts {
     /// The parts that replicate partitions.
     pub replication: ReplicationParts,
     /// The way of transaction coordinators to other brokers.
-    pub route: Route,
+    pub route: BrokerRoute,
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
@@ -69,7 +68,7 @@ pub struct StartedThreads {
     /// The channel to the thread for periodic tasks of each log directory. [`crate::log_threads`] starts those threads.
     pub signals: Vec<(SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
     /// The things with which the broker keeps itself registered once there are other nodes.
-    pub living: Living,
+    pub living: BrokerLifecycle,
     /// The handle to the connections between nodes, of which none is open yet.
     pub peers: Peers,
     /// The state of the metadata quorum.
@@ -87,14 +86,14 @@ pub struct RunningSource {
     /// The readable metadata log, which is empty without a controller.
     pub metadata_log: MetadataLogReader,
     /// The follower, which begins once the thread `peers` runs; `None` if this node has a controller.
-    pub follower: Option<Follower>,
+    pub follower: Option<MetadataFetcher>,
 }
 
 /// Starts the threads that change the cluster metadata, host partitions and run the timers of groups.
 pub fn start_threads(
     disk: &Disk,
     config: &Config,
-    observed: &Observed,
+    observed: &MonitoredNode,
     trash: &Trash,
     parts: ThreadParts,
 ) -> Result<StartedThreads, StartError> {
@@ -107,7 +106,7 @@ pub fn start_threads(
         max_lag: config.replication.max_lag,
         clock: metrics.clock.clone(),
     };
-    let origin = Origin::new(disk, config, directories.metadata_id());
+    let origin = NodeOrigin::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
     let (registration, doubts) =
@@ -117,11 +116,11 @@ pub fn start_threads(
     let coordinators = start_coordinators(config, &published, metrics, route)?;
     let (state, quorum) = watch::channel(Arc::default());
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
-    let connecting = Connecting { protection, listener: listener.unwrap_or_default() };
+    let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
     let peers = Peers::new(config.node_id, joined.cluster, connecting, &config.cluster.times, quorum.clone());
-    let (logs_open, inbox) = (Arc::new(LogsOpen::default()), Inbox::default());
+    let (logs_open, inbox) = (Arc::new(LogsOpen::default()), HostingInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
-    let following = Following {
+    let following = MetadataApplier {
         hosting,
         integrity,
         published,
@@ -137,7 +136,8 @@ pub fn start_threads(
     };
     let (clock, is_open) = (metrics.clock.clone(), logs_open.subscribe());
     let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
-    let living = Living { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
+    let living =
+        BrokerLifecycle { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
     let parts = SourceParts {
         peers: &peers,
         origin,
@@ -158,7 +158,7 @@ pub fn start_threads(
 /// The parts of a node that the source of the cluster metadata uses.
 struct SourceParts<'p> {
     peers: &'p Peers,
-    origin: Origin,
+    origin: NodeOrigin,
     log_dirs: &'p Arc<LogDirs>,
     logs_open: &'p Arc<LogsOpen>,
     metrics: &'p Arc<Metrics>,
@@ -174,17 +174,17 @@ struct SourceParts<'p> {
 /// Starts the source of the cluster metadata, which sends them to the thread `hosting`. A node that decides alone registers its broker
 /// before. A follower begins later.
 fn start_source(
-    joined: Joined,
+    joined: JoinedCluster,
     parts: SourceParts<'_>,
     registration: RegisterBroker,
-    hosting: &Inbox,
+    hosting: &HostingInbox,
 ) -> Result<RunningSource, StartError> {
     let SourceParts { peers, origin, log_dirs, logs_open, metrics, state, has_broker, first_users, authorization } =
         parts;
     let (controller, own, end_points) = match joined.source {
         MetadataSource::Controller { controller, own, endpoints } => (*controller, own, endpoints),
         MetadataSource::Elsewhere(observer) => {
-            let follower = Follower {
+            let follower = MetadataFetcher {
                 observer: *observer,
                 directory: joined.directory,
                 authorization: authorization.clone(),
@@ -209,7 +209,7 @@ fn start_source(
     });
     peers.set_own(own, origin);
     let (outgoing, leaving, metadata_log) = (peers.clone(), peers.clone(), controller.log());
-    let mut decisions = Decisions {
+    let mut decisions = ControllerDriver {
         controller,
         logs_open: Arc::clone(logs_open),
         broker: registration.id,
@@ -250,16 +250,17 @@ fn hosting(
     disk: &Disk,
     config: &Config,
     directories: Directories,
-    observed: &Observed,
+    observed: &MonitoredNode,
     (trash, replication): (&Trash, ReplicationParts),
-) -> Result<(Arc<LogDirs>, Hosting, Integrity), StartError> {
+) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaIntegrity), StartError> {
     let (log_dirs, stops) = match config.cluster.roles.broker {
         true => directories.open(disk, open_files_max())?,
         false => (LogDirs::none(), Vec::new()),
     };
     let log_dirs = Arc::new(log_dirs);
     let _ = observed.dirs.set(Arc::clone(&log_dirs));
-    let integrity = Integrity::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
+    let integrity =
+        ReplicaIntegrity::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
     let opener = LogOpener {
         dirs: Arc::clone(&log_dirs),
         stops,
@@ -270,7 +271,7 @@ fn hosting(
     let pools = log_dirs.all().iter().map(|_| Pool::new("flush", FLUSHES_MAX).map(Arc::new));
     let pools = pools.collect::<io::Result<Vec<_>>>().map_err(StartError::Threads)?;
     let (defaults, cordoned) = (config.topic_defaults.clone(), config.cordoned_log_dirs.clone());
-    let hosting = Hosting::new(opener, config.broker_id(), defaults, cordoned, pools, trash.clone(), replication);
+    let hosting = HostedLogs::new(opener, config.broker_id(), defaults, cordoned, pools, trash.clone(), replication);
     Ok((log_dirs, hosting, integrity))
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use broker::recovery::{Recovered, recover};
+use broker::quorum_recovery::{RecoveredQuorum, recover};
 use serde_json::json;
 
 use crate::confirm::confirm;
@@ -33,7 +33,7 @@ pub struct Args {
 pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
     let question = "The other controllers lose their votes, and changes that only they had are gone. Continue?";
     confirm(args.yes, question, "nothing was changed")?;
-    let Recovered { node, cluster, mut lost, unconfirmed } = recover(&args.data).map_err(Failure::failed)?;
+    let RecoveredQuorum { node, cluster, mut lost, unconfirmed } = recover(&args.data).map_err(Failure::failed)?;
     // A node is a member once more for each disk that it has lost.
     lost.sort_unstable();
     lost.dedup();

@@ -1,0 +1,33 @@
+//! The state and the limits that a node keeps for its clients, beside logins and quotas.
+
+pub mod connection_limits;
+pub mod recompression_budget;
+pub mod software;
+pub mod telemetry;
+
+use config::Config;
+
+use connection_limits::DynamicConnectionLimits;
+use recompression_budget::RecompressionBudget;
+use telemetry::Telemetry;
+
+/// The state and the limits that all clients of a node share.
+pub struct Clients {
+    /// The state of clients that push their metrics to the broker (KIP-714).
+    pub telemetry: Telemetry,
+    /// The limits on connections, which can change at run time.
+    pub connection_limits: DynamicConnectionLimits,
+    /// The limit on the memory for produced batches that the pool has to decompress or recompress.
+    pub recompression_budget: RecompressionBudget,
+}
+
+impl Clients {
+    /// Returns the state of a node that no client has used yet.
+    pub fn new(config: &Config) -> Clients {
+        Clients {
+            telemetry: Telemetry::default(),
+            connection_limits: DynamicConnectionLimits::default(),
+            recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! [`DynamicConnectionLimits`]: the limits on connections that apply now, by the settings of the start and the configs that clients have stored.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use config::{Config, ListenerLimits, in_force};
+use metadata::Image;
+use metadata::image::Configs;
+
+/// The limits on connections that apply now. They are computed again when the stored configs of brokers have changed.
+#[derive(Debug, Default)]
+pub struct DynamicConnectionLimits(Mutex<Option<CachedLimits>>);
+
+/// The limits that follow from some stored configs.
+#[derive(Debug)]
+struct CachedLimits {
+    /// The stored configs of all brokers.
+    of_all: Arc<Configs>,
+    /// The stored configs of this node.
+    own: Option<Arc<Configs>>,
+    limits: Arc<net::ConnectionLimits>,
+}
+
+impl DynamicConnectionLimits {
+    /// Returns the limits that apply to the listeners of `config` by the cluster metadata `image`.
+    pub fn of(&self, config: &Config, image: &Image) -> Arc<net::ConnectionLimits> {
+        let (of_all, own) = (image.default_broker_configs(), image.broker_configs(config.node_id));
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = &*known
+            && Arc::ptr_eq(&known.of_all, of_all)
+            && known.own.as_ref().map(Arc::as_ptr) == own.map(Arc::as_ptr)
+        {
+            return Arc::clone(&known.limits);
+        }
+        let limits = Arc::new(limits(config, image));
+        *known = Some(CachedLimits { of_all: Arc::clone(of_all), own: own.cloned(), limits: Arc::clone(&limits) });
+        limits
+    }
+}
+
+fn limits(config: &Config, image: &Image) -> net::ConnectionLimits {
+    let common = in_force::connection_limits(&config.connections, image, config.node_id);
+    let at_listener = |listener: &config::Listener| {
+        let ListenerLimits { max, rate } = config.limits_at(&listener.name, image);
+        let is_only_for_nodes = config.is_only_for_nodes(&listener.name);
+        net::ListenerLimits { max: Some(max), rate: limited(rate), is_only_for_nodes }
+    };
+    net::ConnectionLimits {
+        max: common.max,
+        max_per_ip: common.max_per_ip,
+        max_of_ip: common.max_of_ip,
+        rate: limited(common.rate),
+        at_listeners: config.listeners.iter().map(at_listener).collect(),
+    }
+}
+
+/// Returns the largest number of new connections per second; `None` for Kafka's default, which stands for no limit.
+fn limited(rate: u32) -> Option<u32> {
+    (rate != ListenerLimits::NONE.rate).then_some(rate)
+}

@@ -1,0 +1,78 @@
+//! Lists the APIs that need one operation on the cluster, whatever a request contains. The handlers of other APIs check the
+//! [`Rights`](security::authorization::ClientAuthorization) of the client themselves.
+
+use access::{Operation, Resource};
+use net::Outbox;
+use wire::{Api as _, ApiKey, ErrorCode};
+
+use crate::call::Call;
+
+/// An API that needs an operation on the cluster.
+struct ClusterOperationApi {
+    key: ApiKey,
+    operation: Operation,
+    /// The function that writes the response of the API with an error code.
+    refuse: fn(&Call<'_>, ErrorCode, &mut Outbox),
+}
+
+/// Builds the table of guarded APIs from the names of their responses, by operation.
+macro_rules! guarded {
+    ($($operation:ident { $($name:ident::$response:ident)* })*) => {
+        &[$($(ClusterOperationApi {
+            key: wire::messages::$name::$response::API_KEY,
+            operation: Operation::$operation,
+            refuse: |call, error_code, outbox| {
+                call.respond(outbox, &wire::messages::$name::$response { error_code, ..Default::default() });
+            },
+        },)*)*]
+    };
+}
+
+const GUARDED: &[ClusterOperationApi] = guarded! {
+    Describe {
+        check_access::CheckAccessResponse
+        describe_acls::DescribeAclsResponse
+        describe_log_dirs::DescribeLogDirsResponse
+        describe_quorum::DescribeQuorumResponse
+        describe_user_scram_credentials::DescribeUserScramCredentialsResponse
+        list_partition_reassignments::ListPartitionReassignmentsResponse
+    }
+    DescribeConfigs {
+        describe_client_quotas::DescribeClientQuotasResponse
+        list_config_resources::ListConfigResourcesResponse
+    }
+    Alter {
+        add_raft_voter::AddRaftVoterResponse
+        remove_raft_voter::RemoveRaftVoterResponse
+        unregister_broker::UnregisterBrokerResponse
+        update_features::UpdateFeaturesResponse
+    }
+    ClusterAction {
+        allocate_producer_ids::AllocateProducerIdsResponse
+        alter_partition::AlterPartitionResponse
+        assign_replicas_to_dirs::AssignReplicasToDirsResponse
+        broker_heartbeat::BrokerHeartbeatResponse
+        broker_registration::BrokerRegistrationResponse
+        controller_registration::ControllerRegistrationResponse
+        envelope::EnvelopeResponse
+        fetch_snapshot::FetchSnapshotResponse
+        join_cluster::JoinClusterResponse
+        node_state::NodeStateResponse
+        quorum_messages::QuorumMessagesResponse
+        report_logs::ReportLogsResponse
+        update_raft_voter::UpdateRaftVoterResponse
+    }
+};
+
+/// Responds with an error if the request needs an operation on the cluster that its client may not use. Returns whether it has done that.
+pub fn refuses(call: &Call<'_>, outbox: &mut Outbox) -> bool {
+    // The check also writes changes to the audit log.
+    if call.view.authorizer().is_none() && call.node.security.audit.is_none() {
+        return false;
+    }
+    let guarded = GUARDED.iter().find(|guarded| guarded.key.0 == call.header.api_key);
+    let checked = guarded.map(|guarded| (guarded, call.authorization().check(guarded.operation, Resource::CLUSTER)));
+    let Some((guarded, Err(error_code))) = checked else { return false };
+    (guarded.refuse)(call, error_code, outbox);
+    true
+}

@@ -1,0 +1,7 @@
+//! The handlers for clients themselves: the versions that they may use, their telemetry and their quotas.
+
+pub mod alter_client_quotas;
+pub mod api_versions;
+pub mod describe_client_quotas;
+pub mod get_telemetry_subscriptions;
+pub mod push_telemetry;

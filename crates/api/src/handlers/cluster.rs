@@ -1,0 +1,12 @@
+//! The handlers for the nodes of the cluster: joining, registrations, heartbeats, features and forwarded requests.
+
+pub mod broker_heartbeat;
+pub mod broker_registration;
+pub mod controller_registration;
+pub mod describe_cluster;
+pub mod envelope;
+pub mod join_cluster;
+pub mod node_state;
+pub mod node_status;
+pub mod unregister_broker;
+pub mod update_features;

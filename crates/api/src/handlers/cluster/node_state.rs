@@ -1,0 +1,78 @@
+//! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
+
+use cluster::membership::foreign_cluster::ForeignCall;
+use cluster::membership::join_decision::PROTOCOL_VERSIONS;
+use cluster::peers::is_client_id;
+use metadata::Voter;
+use net::Outbox;
+use net::outgoing::Address;
+use partitions::internal_topics::is_internal;
+use quorum::{Roster, is_same_place};
+use record::{BrokerId, Uuid};
+use wire::ErrorCode;
+use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
+
+use super::join_cluster::controllers;
+use crate::call::{Call, Handled};
+
+/// The answer of a node that only fetches the metadata from its controllers.
+const ONLY_A_BROKER: &str =
+    "it is only a broker, which takes no other nodes: name its controllers in controller.quorum.bootstrap.servers";
+
+/// Responds with the cluster and its controllers, or with the reason why this node takes no others.
+pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbox) -> Handled {
+    let node = call.node;
+    let (listener, peer) = (call.connection.listener, call.connection.peer.ip());
+    let theirs = Roster::decode(request.roster).ok();
+    // A starting node with a wrong setting asks once, and has another client id.
+    if ![Uuid::ZERO, node.cluster.id].contains(&request.cluster_id) && is_client_id(call.client_id) {
+        note_stranger(call, request.cluster_id, theirs.as_ref());
+    }
+    let checked = node.cluster.peer_admission.check(listener, peer, call.view.image());
+    if let Err(text) = checked.and_then(|()| node.cluster.peer_admission.check_audience(listener)) {
+        let (error_code, error_message) = (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, Some(&*text));
+        call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
+        return Handled::Done;
+    }
+    if !node.cluster.control.has_controller() {
+        let (error_code, error_message) = (ErrorCode::NOT_CONTROLLER, Some(ONLY_A_BROKER));
+        call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
+        return Handled::Done;
+    }
+    let mut roster = Vec::new();
+    if let Some(introducer) = node.cluster.peers.introducer().filter(|_| request.cluster_id == node.cluster.id) {
+        if theirs.is_none_or(|theirs| introducer.meet(&theirs)) {
+            node.cluster.peers.greeted_by(BrokerId(request.node_id));
+        }
+        roster = introducer.roster().encode();
+    }
+    let quorum = node.cluster.quorum.borrow().clone();
+    let response = NodeStateResponse {
+        min_protocol_version: *PROTOCOL_VERSIONS.start(),
+        max_protocol_version: *PROTOCOL_VERSIONS.end(),
+        node_id: node.config.node_id.0,
+        directory_id: node.cluster.directory_id,
+        cluster_id: node.cluster.id,
+        active_controller_id: quorum.status.leader.unwrap_or_default().0,
+        controllers: controllers(&quorum),
+        roster: &roster,
+        ..Default::default()
+    };
+    call.respond(outbox, &response);
+    Handled::Done
+}
+
+/// Notes that a running node of `cluster`, which has the roster `theirs`, has called this one.
+fn note_stranger(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
+    let Some(own) = call.node.cluster.peers.introducer().map(|introducer| introducer.roster().own) else { return };
+    let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
+    let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
+    let is_here = |member: &&Voter| is_same_place(member, &own);
+    let strange = ForeignCall {
+        cluster,
+        address: address.unwrap_or_else(|| format!("{}:PORT", call.connection.peer.ip())),
+        node: theirs.and_then(|theirs| theirs.members().find(is_here)).map(|member| member.node.0),
+    };
+    let has_topics = call.view.image().topics().iter().any(|topic| !is_internal(&topic.name));
+    call.node.cluster.peers.strangers().note(&strange, has_topics, call.node.clock.monotonic());
+}

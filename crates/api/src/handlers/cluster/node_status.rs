@@ -1,0 +1,53 @@
+//! The things that only a node itself can tell operators: its contact with the quorum, its replicas that are offline,
+//! and its settings that are not in force.
+
+use cluster::peers::QuorumHealth;
+use config::Overridden;
+use partitions::view::View;
+use wire::messages::describe_cluster::{NodeStatus, OverriddenSetting, StatusVoter};
+
+use crate::node::Node;
+
+/// Logs a warning for each setting of the node that is not in force.
+pub fn warn_of_overridden(node: &Node) {
+    for Overridden { key, value, in_force, command } in config::overridden(&node.config, node.view().image()) {
+        tracing::warn!(
+            "{key}={value} is not in force, because the cluster has stored {in_force}: run `{command}`, or remove the \
+             setting"
+        );
+    }
+}
+
+/// Returns the status of the node for a DescribeCluster response.
+pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden: &'s [Overridden]) -> NodeStatus<'s> {
+    let voter = |voter: &'s quorum::Replica| {
+        let endpoint = voter.member.endpoints.first();
+        StatusVoter {
+            node_id: voter.member.node.0,
+            host: endpoint.map_or("", |endpoint| &endpoint.host),
+            port: endpoint.map_or(0, |endpoint| endpoint.port),
+            is_silent: health.silent_voters.contains(&voter.member.node),
+        }
+    };
+    let setting = |setting: &'s Overridden| OverriddenSetting {
+        key: &setting.key,
+        value: &setting.value,
+        in_force: &setting.in_force,
+        command: &setting.command,
+    };
+    let cordoned = view.image().brokers().filter(|broker| !broker.takes_partitions());
+    let former = view.image().brokers().filter(|broker| view.image().is_only_controller(broker.id));
+    NodeStatus {
+        node_id: node.config.node_id.0,
+        is_starting: !node.partitions.logs_open.is_open(),
+        active_controller_id: health.active.map_or(-1, |active| active.0),
+        metadata_age_ms: i64::try_from(health.metadata_age.as_millis()).unwrap_or(i64::MAX),
+        voters: health.state.status.voters.iter().map(voter).collect(),
+        cordoned_brokers: cordoned.map(|broker| broker.id.0).collect(),
+        former_brokers: former.map(|broker| broker.id.0).collect(),
+        offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
+        overridden_settings: overridden.iter().map(setting).collect(),
+        exempts_adding_replicas: view.image().exempts_adding_replicas()
+            && view.image().brokers().all(|broker| broker.is_self_healing()),
+    }
+}

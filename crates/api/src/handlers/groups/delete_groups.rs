@@ -1,0 +1,27 @@
+//! DeleteGroups (key 42), versions 0-2: removes groups without members (KIP-229). v2 flexible.
+
+use access::{Operation, Resource};
+use net::Outbox;
+use record::Uuid;
+use wire::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
+
+use super::GroupResults;
+use crate::call::{Call, Handled};
+
+/// Deletes consumer groups without members. Responds with one result for each group, however often the request names it.
+pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
+    let rights = call.authorization();
+    let delete = |group: &str| {
+        rights.check(Operation::Delete, Resource::group(group))?;
+        let coordinator = super::writable_coordinator(call, group)?;
+        coordinator.run(Uuid::ZERO, |shard, step| shard.delete_group(step, group))
+    };
+    let GroupResults { names, results } = super::query_each(request.groups_names.iter(), delete);
+    super::respond_all(call, outbox, results, move |responder, results, outbox| {
+        let results = names.iter().zip(results).map(|(name, result)| DeletableGroupResult {
+            group_id: name,
+            error_code: result.unwrap_or_else(|error| error),
+        });
+        responder.respond(outbox, &DeleteGroupsResponse { results: results.collect(), ..Default::default() });
+    })
+}

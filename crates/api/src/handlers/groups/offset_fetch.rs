@@ -1,0 +1,115 @@
+//! OffsetFetch (key 9), versions 1-10: the committed offsets of consumer groups. v2 all topics, v5 leader epochs (KIP-320), v6
+//! flexible, v7 stable offsets (KIP-447), v8 many groups (KIP-709), v9 members (KIP-848), v10 topic ids.
+
+mod response;
+
+use std::collections::HashSet;
+
+use access::{Operation, Resource};
+use coordinator_runtime::shards::StepOutcome;
+use net::Outbox;
+use record::Uuid;
+use wire::ErrorCode;
+use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+
+use crate::call::{Call, Handled};
+use response::{CommittedOffsets, MANY_GROUPS_FROM, RequestedGroup, RequestedTopic, SeenPartitions, TOPIC_IDS_FROM};
+
+/// The largest number of topics and partitions that a request may name. Each takes far more memory in the response than
+/// in the request. Requests for all offsets of groups have no limit: their responses are no larger than what is stored.
+const NAMED_MAX: usize = 100_000;
+
+/// Responds with the committed offsets of each requested group. The response waits until these offsets are durable. Groups and
+/// partitions that are named several times appear once, because the metadata of a partition can be much longer than its name in
+/// the request.
+pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Outbox) -> Handled {
+    let require_stable = request.require_stable;
+    let mut items_left = NAMED_MAX;
+    let (groups, results): (Vec<RequestedGroup>, Vec<_>) = match call.version() {
+        MANY_GROUPS_FROM.. => {
+            let mut seen = HashSet::new();
+            let groups = request.groups.iter().filter(|group| seen.insert(group.group_id));
+            groups.map(|group| fetch_one_of_many(call, &group, require_stable, &mut items_left)).unzip()
+        }
+        _ => {
+            let (group, result) = fetch_only_group(call, &request, &mut items_left);
+            (vec![group], vec![result])
+        }
+    };
+    super::respond_all(call, outbox, results, move |responder, results, outbox| {
+        response::respond(responder, &groups, &results, outbox);
+    })
+}
+
+/// A group of an OffsetFetch request, with its committed offsets or the error code.
+type GroupResult = (RequestedGroup, Result<StepOutcome<CommittedOffsets>, ErrorCode>);
+
+fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_left: &mut usize) -> GroupResult {
+    let counts = request.topics.iter().flat_map(|topics| topics.iter()).map(|topic| topic.partition_indexes.len());
+    if !take_items(items_left, counts) {
+        return too_large(request.group_id);
+    }
+    let (rights, mut seen) = (call.authorization(), SeenPartitions::new());
+    let topics = request.topics.as_ref();
+    let topics = topics
+        .map(|topics| topics.iter().map(|topic| RequestedTopic::named(&topic, &mut seen).checked(&rights)).collect());
+    let group = RequestedGroup { name: request.group_id.into(), topics };
+    let result = fetch(call, &group, None, request.require_stable);
+    (group, result)
+}
+
+fn fetch_one_of_many(
+    call: &Call<'_>,
+    group: &OffsetFetchRequestGroup<'_>,
+    require_stable: bool,
+    items_left: &mut usize,
+) -> GroupResult {
+    let counts = group.topics.iter().flat_map(|topics| topics.iter()).map(|topic| topic.partition_indexes.len());
+    if !take_items(items_left, counts) {
+        return too_large(group.group_id);
+    }
+    let (rights, mut seen) = (call.authorization(), SeenPartitions::new());
+    let topics = group.topics.as_ref().map(|topics| {
+        let uses_ids = call.version() >= TOPIC_IDS_FROM;
+        let image = call.view.image();
+        let resolve = |topic| RequestedTopic::resolve(&topic, image, uses_ids, &mut seen).checked(&rights);
+        topics.iter().map(resolve).collect()
+    });
+    let requested = RequestedGroup { name: group.group_id.into(), topics };
+    // A client that isn't a member sends a null id and a negative epoch.
+    let member = group.member_id.or((group.member_epoch >= 0).then_some("")).map(|id| (id, group.member_epoch));
+    let result = fetch(call, &requested, member, require_stable);
+    (requested, result)
+}
+
+/// Subtracts the topics and partitions that a group needs in the response from `items_left`, the number that still fits.
+/// `partitions` has each topic's number of partitions. Returns `false` if they don't fit; then those of no later group do.
+fn take_items(items_left: &mut usize, partitions: impl Iterator<Item = usize>) -> bool {
+    let items: usize = partitions.map(|partitions| partitions + 1).sum();
+    let fits = items <= *items_left;
+    *items_left = items_left.saturating_sub(items);
+    fits
+}
+
+fn too_large(group: &str) -> GroupResult {
+    (RequestedGroup { name: group.into(), topics: None }, Err(ErrorCode::POLICY_VIOLATION))
+}
+
+fn fetch(
+    call: &Call<'_>,
+    group: &RequestedGroup,
+    member: Option<(&str, i32)>,
+    require_stable: bool,
+) -> Result<StepOutcome<CommittedOffsets>, ErrorCode> {
+    let rights = call.authorization();
+    rights.check(Operation::Describe, Resource::group(&group.name))?;
+    let partitions = group.known_partitions();
+    let coordinator = call.node.coordinators.groups.shard_of_group(&group.name)?;
+    let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
+        shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)
+    })?;
+    if let (None, Ok(all)) = (&partitions, &mut fetched.value) {
+        all.retain(|offset| rights.may(Operation::Describe, Resource::topic(&offset.topic)));
+    }
+    Ok(fetched)
+}

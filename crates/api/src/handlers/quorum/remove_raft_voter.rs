@@ -1,0 +1,55 @@
+//! RemoveRaftVoter (key 81), version 0: takes the vote of a member of the metadata quorum (KIP-853).
+
+use std::sync::Arc;
+
+use cluster::control::ControlError;
+use metadata::Voter;
+use net::Outbox;
+use quorum::{Change, MemberId};
+use wire::ErrorCode;
+use wire::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
+
+use super::voter_changes;
+use crate::call::{Call, Handled};
+use crate::node::Node;
+
+/// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller can't leave: it
+/// hands over to another voter, to which the client sends the request again.
+pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> Handled {
+    let (node, responder) = (Arc::clone(call.node), call.responder());
+    let quorum = node.cluster.quorum.borrow().clone();
+    let voter = voter_changes::check_cluster(&node, request.cluster_id).and_then(|()| {
+        let RemoveRaftVoterRequest { voter_id, voter_directory_id, .. } = request;
+        let voter = voter_changes::find(&quorum.status.voters, voter_id, voter_directory_id, call.view.image());
+        let Some(voter) = voter else {
+            let text = format!("node {voter_id} with the directory {voter_directory_id} is no voter");
+            return Err((ErrorCode::VOTER_NOT_FOUND, text));
+        };
+        if voter.member.node == node.config.node_id && quorum.status.voters.len() > 1 {
+            node.cluster.control.resign();
+            let text = "the active controller hands over to another one: repeat the request".to_owned();
+            return Err((ErrorCode::NOT_CONTROLLER, text));
+        }
+        Ok(voter.member.clone())
+    });
+    let is_registered = call.view.image().broker(record::BrokerId(request.voter_id)).is_some();
+    Handled::later(async move {
+        let refused = match voter {
+            Ok(voter) => remove(&node, voter, is_registered).await.err().map(|error| voter_changes::failed(&error)),
+            Err(refused) => Some(refused),
+        };
+        move |outbox: &mut Outbox| {
+            let error_code = refused.as_ref().map_or(ErrorCode::NONE, |(code, _)| *code);
+            let error_message = refused.as_ref().map(|(_, text)| &**text);
+            responder.respond(outbox, &RemoveRaftVoterResponse { error_code, error_message, ..Default::default() });
+        }
+    })
+}
+
+async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControlError> {
+    let change = match is_registered {
+        true => Change::Demote(Voter { kraft_versions: voter_changes::FOLLOWS, ..voter }),
+        false => Change::Remove(MemberId::from(&voter)),
+    };
+    node.cluster.control.change_members(change).await
+}

@@ -1,0 +1,241 @@
+//! ListOffsets (key 2), versions 1-11: the first and last offsets of partitions, and offsets by timestamp. v2 isolation level,
+//! v4 leader epochs (KIP-320), v6 flexible, v7 the maximum timestamp (KIP-734), v8 earliest local (KIP-405), v9 latest tiered
+//! (KIP-1005), v11 earliest pending upload (KIP-1023).
+//!
+//! Clients get offsets up to the high watermark, followers up to the end of the log. A new leader must first learn which records of
+//! earlier leaders are committed (KIP-207).
+//!
+//! Lookups by timestamp run on a pool thread, because they read files and decompress batches.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::sync::Arc;
+
+use access::{Operation, Resource};
+use net::Outbox;
+use partitions::error_codes::read_failure;
+use partitions::partition::{Partition, ReadEnd};
+use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
+use storage::ReadError;
+use wire::ErrorCode;
+use wire::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+    ListOffsetsTopicResponse,
+};
+
+use crate::call::{Call, Handled, Responder};
+
+const READ_UNCOMMITTED: i8 = 0;
+const READ_COMMITTED: i8 = 1;
+
+/// The replica id of consumers.
+const CONSUMER: i32 = -1;
+/// The replica id of tools that may read from any replica.
+const DEBUGGING: i32 = -2;
+
+// The special values of `timestamp`.
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+const MAX_TIMESTAMP: i64 = -3;
+const EARLIEST_LOCAL: i64 = -4;
+const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+/// One topic of a ListOffsets request, with its partitions.
+struct TopicLookup {
+    name: String,
+    partitions: Vec<PartitionLookup>,
+}
+
+/// One partition of a ListOffsets request, with the lookup of its offset.
+struct PartitionLookup {
+    index: i32,
+    state: Result<LookupState, ErrorCode>,
+}
+
+/// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such offset.
+enum LookupState {
+    Done(Option<FoundOffset>),
+    /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
+    Timestamp(Arc<Partition>, ReadEnd, Timestamp),
+    /// The lookup, still to be made, of the partition's first record with the largest timestamp.
+    MaxTimestamp(Arc<Partition>, ReadEnd),
+}
+
+/// The sender of a ListOffsets request.
+struct Requester {
+    /// The id of the follower, or a negative number for a client.
+    replica_id: i32,
+    /// `true` if the client reads only records of committed transactions.
+    reads_committed: bool,
+}
+
+impl Requester {
+    /// Returns the end up to which the sender reads partitions.
+    fn end(&self) -> ReadEnd {
+        match self.replica_id {
+            CONSUMER if self.reads_committed => ReadEnd::LastStable,
+            CONSUMER => ReadEnd::HighWatermark,
+            _ => ReadEnd::LogEnd,
+        }
+    }
+}
+
+/// An offset that a ListOffsets request asked for, with the values that the response reports beside it.
+struct FoundOffset {
+    offset: Offset,
+    /// The timestamp of the record at the offset, in milliseconds since 1970; -1 unless the lookup was by timestamp.
+    timestamp: Timestamp,
+    /// The leader epoch of the record at the offset; the present epoch for the latest offset, which has no record yet.
+    leader_epoch: LeaderEpoch,
+}
+
+/// Responds with an offset for each requested partition: at once, or after the lookups by timestamp.
+pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Outbox) -> Handled {
+    let is_level_valid = matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED);
+    if request.replica_id >= 0 {
+        call.exempt_node();
+    }
+    let reader =
+        Requester { replica_id: request.replica_id, reads_committed: request.isolation_level == READ_COMMITTED };
+    let rights = call.authorization();
+    let topics = request.topics.iter().map(|topic| {
+        let checked = rights.check(Operation::Describe, Resource::topic(topic.name));
+        let lookup = |(index, partition): (i32, Option<ListOffsetsPartition>)| {
+            let valid = checked.and_then(|()| partition.filter(|_| is_level_valid).ok_or(ErrorCode::INVALID_REQUEST));
+            PartitionLookup { index, state: valid.and_then(|partition| look_up(call, &reader, topic.name, &partition)) }
+        };
+        TopicLookup { name: topic.name.to_owned(), partitions: unique(&topic).into_iter().map(lookup).collect() }
+    });
+    let (mut topics, responder): (Vec<TopicLookup>, _) = (topics.collect(), call.responder());
+    if topics.iter().all(|topic| topic.partitions.iter().all(PartitionLookup::is_done)) {
+        respond(responder, &topics, outbox);
+        return Handled::Done;
+    }
+    let work = move || {
+        topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionLookup::run);
+        topics
+    };
+    Handled::Later(
+        call.node.pools.blocking_work.respond(work, move |topics, outbox| respond(responder, &topics, outbox)),
+    )
+}
+
+/// Returns the partitions that the request names for a topic, in order and each once; `None` for a partition that is named
+/// several times, which is an error.
+fn unique(topic: &ListOffsetsTopic<'_>) -> Vec<(i32, Option<ListOffsetsPartition>)> {
+    let mut positions: HashMap<i32, usize> = HashMap::new();
+    let mut unique = Vec::new();
+    for partition in topic.partitions.iter() {
+        let index = partition.partition_index;
+        match positions.entry(index) {
+            Entry::Occupied(position) => unique[*position.get()] = (index, None),
+            Entry::Vacant(position) => {
+                position.insert(unique.len());
+                unique.push((index, Some(partition)));
+            }
+        }
+    }
+    unique
+}
+
+/// Finds the requested offset of a partition at once, or returns the lookup by timestamp that is still to be made.
+/// `reader` sent the request.
+fn look_up(
+    call: &Call<'_>,
+    reader: &Requester,
+    topic: &str,
+    requested: &ListOffsetsPartition,
+) -> Result<LookupState, ErrorCode> {
+    let topic = call.view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+    let partition = topic.replica(PartitionIndex(requested.partition_index)).map_err(|error| error.code)?;
+    let epoch = LeaderEpoch(requested.current_leader_epoch);
+    if reader.replica_id == DEBUGGING { partition.check_epoch(epoch) } else { partition.check_leader(epoch) }?;
+    let end = reader.end();
+    let version = call.version();
+    let found = |offset, leader_epoch| {
+        Ok(LookupState::Done(Some(FoundOffset { offset, timestamp: Timestamp::NONE, leader_epoch })))
+    };
+    let earliest = || {
+        let start = partition.log_start_offset();
+        found(start, partition.epoch_at(start))
+    };
+    match requested.timestamp {
+        LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
+        EARLIEST => earliest(),
+        MAX_TIMESTAMP if version >= 7 => Ok(LookupState::MaxTimestamp(Arc::clone(partition), end)),
+        EARLIEST_LOCAL if version >= 8 => earliest(),
+        // The broker has no tiered storage.
+        LATEST_TIERED if version >= 9 => Ok(LookupState::Done(None)),
+        EARLIEST_PENDING_UPLOAD if version >= 11 => Ok(LookupState::Done(None)),
+        0.. => Ok(LookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
+        _ => Err(ErrorCode::UNSUPPORTED_VERSION),
+    }
+}
+
+impl PartitionLookup {
+    fn is_done(&self) -> bool {
+        matches!(self.state, Ok(LookupState::Done(_)) | Err(_))
+    }
+
+    /// Makes the partition's lookup by timestamp, if there is one to make. May block on the disk.
+    fn run(&mut self) {
+        let found = match &self.state {
+            Ok(LookupState::Timestamp(partition, end, timestamp)) => {
+                let upper = partition.read_end(*end).offset;
+                finish(partition, *end, partition.reader().offset_for_timestamp(*timestamp, upper))
+            }
+            Ok(LookupState::MaxTimestamp(partition, end)) => {
+                let upper = partition.read_end(*end).offset;
+                finish(partition, *end, partition.reader().max_timestamp(upper))
+            }
+            Ok(LookupState::Done(_)) | Err(_) => return,
+        };
+        self.state = found.map(LookupState::Done);
+    }
+
+    /// Returns the partition's part of the response, which has this version.
+    fn response(&self, version: i16) -> ListOffsetsPartitionResponse {
+        let partition_index = self.index;
+        let none = ListOffsetsPartitionResponse { partition_index, timestamp: -1, offset: -1, ..Default::default() };
+        match &self.state {
+            Ok(LookupState::Done(Some(found))) => ListOffsetsPartitionResponse {
+                offset: found.offset.0,
+                timestamp: found.timestamp.0,
+                leader_epoch: found.leader_epoch.0,
+                ..none
+            },
+            Ok(LookupState::Done(None)) => none,
+            Ok(LookupState::Timestamp(..) | LookupState::MaxTimestamp(..)) => {
+                unreachable!("all lookups are done before the response")
+            }
+            // Older clients don't know the error.
+            Err(ErrorCode::OFFSET_NOT_AVAILABLE) if version < 5 => {
+                ListOffsetsPartitionResponse { error_code: ErrorCode::LEADER_NOT_AVAILABLE, ..none }
+            }
+            Err(error_code) => ListOffsetsPartitionResponse { error_code: *error_code, ..none },
+        }
+    }
+}
+
+/// Adds the leader epoch to the record that a lookup up to `end` has found. If it has found none, the partition must know all committed
+/// records: one of the others may be the right one.
+fn finish(
+    partition: &Partition,
+    end: ReadEnd,
+    found: Result<Option<(Offset, Timestamp)>, ReadError>,
+) -> Result<Option<FoundOffset>, ErrorCode> {
+    let found = found.map_err(|error| read_failure(&error))?;
+    if found.is_none() {
+        partition.latest_offset(end)?;
+    }
+    Ok(found.map(|(offset, timestamp)| FoundOffset { offset, timestamp, leader_epoch: partition.epoch_at(offset) }))
+}
+
+fn respond(responder: Responder, topics: &[TopicLookup], outbox: &mut Outbox) {
+    let topics = topics.iter().map(|topic| ListOffsetsTopicResponse {
+        name: &topic.name,
+        partitions: topic.partitions.iter().map(|partition| partition.response(responder.version())).collect(),
+    });
+    responder.respond(outbox, &ListOffsetsResponse { topics: topics.collect(), ..Default::default() });
+}

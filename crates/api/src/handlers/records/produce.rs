@@ -1,0 +1,105 @@
+//! Produce (key 0), versions 3-13: appends record batches. v9 flexible; v12 as v11 on the wire (KIP-890); v13 topic ids
+//! (KIP-516).
+//!
+//! The Produce requests of one turn take these steps together:
+//! 1. [`gather`] decodes each request and checks its batches, before any lock is taken;
+//! 2. [`enrol`] asks the coordinators of producers that begin a transaction in a partition;
+//! 3. [`open`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
+//! 4. [`append`] writes once for each partition, however many requests have batches for it;
+//! 5. [`requests`] builds a response to each request;
+//! 6. [`wait`] delays the responses until the records are on the disk or on other replicas, where an acknowledgement guarantees that.
+//!
+//! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool.
+
+mod append;
+mod batch_error;
+mod batch_position;
+mod decode;
+mod decompress;
+mod offload;
+mod pending_verifications;
+mod requests;
+mod required_acks;
+mod transactional;
+mod verify_transactions;
+mod wait_for_acks;
+
+use std::sync::Arc;
+
+use net::{CloseReason, Outbox, PendingResponse};
+use smallvec::SmallVec;
+use wire::{DecodeError, Reader, RequestHeader};
+
+use crate::node::Node;
+use append::{PartitionAppend, TurnAppends};
+pub use decode::BatchContext;
+use requests::{ProduceRequests, StateAfterAppend, TurnRequest, settle};
+
+/// The Produce requests of one turn, which is one read from a connection. Their batches are appended together.
+#[derive(Default)]
+pub struct ProduceTurn<'f> {
+    requests: ProduceRequests<'f>,
+    appends: TurnAppends<'f>,
+}
+
+impl<'f> ProduceTurn<'f> {
+    /// Decodes a Produce request and adds its valid batches to those of the turn (one read from a connection), which are appended
+    /// together.
+    pub fn add(
+        &mut self,
+        context: &BatchContext<'_>,
+        header: &RequestHeader<'f>,
+        body: Reader<'f>,
+    ) -> Result<(), DecodeError> {
+        self.requests.push(decode::request(context, header, body, &mut self.appends)?);
+        Ok(())
+    }
+
+    /// Appends all batches of the turn (one read from a connection), and responds to the requests in order. Returns a future for
+    /// the responses that have to wait for the disk, other replicas or the pool, and for those behind them; `None` when all responses are in the
+    /// outbox.
+    ///
+    /// # Errors
+    /// A request with `acks=0` has failed. It gets no response, so the connection has to close. The other requests get their
+    /// responses first: their batches are in the log, and a client without a response would send them again.
+    pub fn flush(&mut self, node: &Arc<Node>, outbox: &mut Outbox) -> Result<Option<PendingResponse>, CloseReason> {
+        if self.requests.is_empty() {
+            return Ok(None);
+        }
+        if !self.appends.enrolments.is_empty() && !verify_transactions::enrol_at_once(node, &mut self.appends) {
+            let ProduceTurn { requests, appends } = std::mem::take(self);
+            return Ok(Some(verify_transactions::append_when_enrolled(node, requests, appends)));
+        }
+        if self.appends.has_unopened()
+            && let Some(reserved) = offload::reserve_or_open(node, &mut self.appends)?
+        {
+            let ProduceTurn { requests, appends } = std::mem::take(self);
+            return Ok(Some(offload::append_on_pool(node, requests, appends, reserved)));
+        }
+        let appended = self.appends.append_all();
+        let wait = self.respond(node, appended, outbox);
+        self.requests.clear();
+        wait
+    }
+
+    /// Responds to the Produce requests after their batches were appended. Returns a future for the responses that have to wait
+    /// until the records are safe; `None` when there are none. Leaves the requests in `self`: moving them would copy a lot for every request.
+    fn respond(
+        &mut self,
+        node: &Arc<Node>,
+        appended: SmallVec<[PartitionAppend; 1]>,
+        outbox: &mut Outbox,
+    ) -> Result<Option<PendingResponse>, CloseReason> {
+        let requests = &mut self.requests;
+        let StateAfterAppend { all_decided, close_reason } = settle(requests, &appended);
+        let waits = |request: &TurnRequest<'_>| request.waits(&appended);
+        let first_waiting = if all_decided { None } else { requests.iter().position(waits) };
+        let ready = first_waiting.unwrap_or(requests.len());
+        requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
+        if ready < requests.len() {
+            let waiting = requests.drain(ready..).map(TurnRequest::into_owned).collect();
+            return Ok(Some(wait_for_acks::respond_when_safe(Arc::clone(node), waiting, appended, close_reason)));
+        }
+        close_reason.map_or(Ok(None), Err)
+    }
+}

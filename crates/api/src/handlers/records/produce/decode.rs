@@ -1,0 +1,187 @@
+//! Decodes one Produce request and checks its batches: the first step of Produce.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use access::{Operation, Resource};
+use partitions::internal_topics::is_internal;
+use partitions::view::{HostedTopic, View};
+use record::{Attributes, Compression, PartitionIndex, Rules, Timestamp};
+use security::authorization::ClientAuthorization;
+use security::quotas::ClientLimits;
+use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use wire::{DecodeError, ErrorCode, KafkaError, Reader, RequestHeader, Text};
+
+use super::append::TurnAppends;
+use super::batch_error::BatchError;
+use super::batch_position::BatchPosition;
+use super::pending_verifications::TransactionalProducer;
+use super::requests::{BatchState, TurnPartition, TurnRequest, TurnTopic};
+use super::required_acks::RequiredAcks;
+use super::transactional;
+use crate::call::Responder;
+use crate::node::Node;
+
+/// The first version of Produce that names topics by id.
+const TOPIC_IDS_FROM: i16 = 13;
+
+/// The facts about a turn (one read from a connection) and its connection on which the checks of produced batches depend.
+pub struct BatchContext<'t> {
+    /// The state that all handlers share.
+    pub node: &'t Node,
+    /// The cluster metadata and the open partitions when the requests were read from the connection.
+    pub view: &'t View,
+    /// The index of the connection's listener. A response may contain addresses of that listener.
+    pub listener: usize,
+    /// The time at which the turn (one read from a connection) began, in milliseconds since 1970.
+    pub now: Timestamp,
+    /// `true` when the client's software is known to write the correct largest timestamp to the header of each batch, so that the
+    /// broker need not read the records to find it.
+    pub has_right_headers: bool,
+    /// The rights of the client that has sent the request.
+    pub rights: ClientAuthorization,
+    /// The limits of the client; `None` without limits.
+    pub limits: Option<Arc<ClientLimits>>,
+}
+
+/// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was refused.
+pub fn request<'f>(
+    context: &BatchContext<'_>,
+    header: &RequestHeader<'f>,
+    body: Reader<'f>,
+    appends: &mut TurnAppends<'f>,
+) -> Result<TurnRequest<'f>, DecodeError> {
+    let version = header.api_version;
+    let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
+    let transaction = transactional::check(&request, &context.rights);
+    let fields = RequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
+    let topics = request.topic_data.iter().map(|data| {
+        let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
+        let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
+        let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.rights));
+        let partitions = data.partition_data.iter().map(|data| {
+            let gathered = gather(context, &fields, &topic, &data, appends);
+            let batch = gathered.map_or_else(BatchState::Refused, BatchState::Gathered);
+            TurnPartition { index: data.index, batch }
+        });
+        TurnTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
+    });
+    let topics = topics.collect();
+    let timeout = fields.safety.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
+    let (responder, listener) = (Responder::new(header).limited(context.limits.clone()), context.listener);
+    Ok(TurnRequest { responder, listener, acks: request.acks, safety: fields.safety, timeout, topics })
+}
+
+fn gather<'f>(
+    context: &BatchContext<'_>,
+    fields: &RequestFields<'_>,
+    topic: &Result<&HostedTopic, KafkaError>,
+    data: &PartitionProduceData<'f>,
+    appends: &mut TurnAppends<'f>,
+) -> Result<BatchPosition, BatchError> {
+    let partition = topic.as_ref().map_err(KafkaError::clone)?.partition(PartitionIndex(data.index))?;
+    fields.safety.check(partition, context.view.image(), context.node)?;
+    let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
+    let rules = Rules { headers_are_right: context.has_right_headers, ..partition.rules(context.now) };
+    let batch = record::validate(records, &rules)
+        .map_err(|invalid| BatchError::invalid(&invalid, records, &rules, &mut appends.faults, partition))?;
+    fields.check_attributes(batch.header().attributes)?;
+    let header = *batch.header();
+    let Some(producer) = fields.transactional_producer(header.attributes) else {
+        return appends.add(partition, batch, &rules);
+    };
+    let (id, epoch, first_sequence) = (header.producer_id, header.producer_epoch, producer.first_sequence(&header));
+    let enrolment = partition.begin_enrolment(id, epoch, first_sequence, context.now);
+    let enrolment = enrolment.map_err(|error| BatchError::out_of_sequence(&error, partition))?;
+    let position = appends.add(partition, batch, &rules)?;
+    if let Some(enrolment) = enrolment {
+        let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
+        appends.enrolments.add(producer, &header, (topic, partition), enrolment, position);
+    }
+    Ok(position)
+}
+
+/// The fields of a Produce request on which the checks of its batches depend.
+struct RequestFields<'r> {
+    version: i16,
+    safety: RequiredAcks,
+    transactional_id: Option<&'r str>,
+}
+
+impl<'r> RequestFields<'r> {
+    fn new(request: &ProduceRequest<'r>, version: i16, safety: RequiredAcks) -> RequestFields<'r> {
+        RequestFields { version, safety, transactional_id: request.transactional_id }
+    }
+
+    fn check_attributes(&self, attributes: Attributes) -> Result<(), KafkaError> {
+        if attributes.is_transactional() && self.transactional_id.is_none() {
+            return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED.into());
+        }
+        // As in Apache Kafka, zstd needs at least version 7 of Produce (KIP-110).
+        if self.version < 7 && attributes.compression() == Ok(Compression::Zstd) {
+            return Err(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE.into());
+        }
+        Ok(())
+    }
+
+    /// Returns the producer of a batch that belongs to a transaction; `None` for other batches.
+    fn transactional_producer(&self, attributes: Attributes) -> Option<TransactionalProducer<'r>> {
+        let transactional_id = self.transactional_id.filter(|_| attributes.is_transactional())?;
+        Some(TransactionalProducer { transactional_id, version: self.version })
+    }
+}
+
+fn check_acks(acks: i16) -> Result<(), KafkaError> {
+    match acks {
+        -1..=1 => Ok(()),
+        _ => Err(ErrorCode::INVALID_REQUIRED_ACKS.into()),
+    }
+}
+
+/// Returns the topic if the client may write to it: only clients with the id `__admin_client` may write to internal topics, as in
+/// Apache Kafka. Everybody can choose that id, so the client must also be allowed to alter the cluster.
+fn check_writable<'v>(
+    topic: &'v HostedTopic,
+    client_id: Option<Text<'_>>,
+    rights: &ClientAuthorization,
+) -> Result<&'v HostedTopic, KafkaError> {
+    let is_admin = || client_id == Some("__admin_client".into()) && rights.may(Operation::Alter, Resource::CLUSTER);
+    match is_internal(&topic.name) && !is_admin() {
+        true => Err(KafkaError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, "clients cannot append to an internal topic")),
+        false => Ok(topic),
+    }
+}
+
+/// Returns the topic of which the client sends records. The client must be allowed to write to it.
+fn find_topic<'v>(
+    BatchContext { view, rights, .. }: &BatchContext<'v>,
+    data: &TopicProduceData<'_>,
+    version: i16,
+) -> Result<&'v HostedTopic, KafkaError> {
+    if version >= TOPIC_IDS_FROM {
+        let topic = view.topic_by_id(data.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
+        rights.check(Operation::Write, Resource::topic(&topic.name))?;
+        return Ok(topic);
+    }
+    rights.check(Operation::Write, Resource::topic(data.name))?;
+    view.topic(data.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transactions_and_zstd_are_checked_against_the_request() {
+        let refused = |attributes, version, transactional_id| {
+            let fields = RequestFields { version, safety: RequiredAcks::InSync, transactional_id };
+            fields.check_attributes(Attributes(attributes)).err().map(|error| error.code)
+        };
+        let code = |attributes, version| refused(attributes, version, None);
+        assert_eq!(code(0x10, 9), Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED));
+        assert_eq!((refused(0x10, 9, Some("t")), refused(0, 9, Some("t"))), (None, None));
+        assert_eq!(code(4, 6), Some(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE));
+        assert_eq!((code(4, 7), code(3, 3), code(0, 3)), (None, None, None));
+    }
+}

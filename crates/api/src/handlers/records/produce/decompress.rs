@@ -1,0 +1,71 @@
+//! Opens batches, which means to decompress and read their records before the append: the second step of Produce.
+//!
+//! A batch is opened when its header doesn't say enough (see [`Rules::must_open`]), and recompressed when the topic's
+//! `compression.type` is neither `producer` nor the codec of the batch. An event loop opens small batches itself;
+//! [`offload`](super::offload) has the rest.
+
+use partitions::partition::Partition;
+use record::{CodecError, Compression, FaultBudget, Invalid, ProducedBatch, Rules};
+
+use super::batch_error::BatchError;
+
+/// The largest number of bytes of uncompressed records that the event loop recompresses for one turn (one read from a
+/// connection). The slowest codec takes a few milliseconds for them.
+const LOOP_BYTES_MAX: usize = 128 << 10;
+/// The factor by which reading compressed records is faster than recompressing them, each with its slowest codec.
+const READS_PER_RECOMPRESSION: usize = 8;
+/// The highest level of zstd with which the event loop recompresses batches. The highest levels of all are a hundred times
+/// slower.
+const LOOP_ZSTD_LEVEL_MAX: i32 = 9;
+
+/// The work that an event loop has spent on decompressing batches for one turn (one read from a connection): the bytes that it
+/// recompressed, and an eighth of those that it only read.
+#[derive(Default)]
+pub struct DecompressionWork(usize);
+
+/// Decompresses and checks `batch` if `rules` demand that. Returns `false` and leaves the batch as it is when that would keep the
+/// event loop busy for too long, together with the `work` that it has done for the same turn already.
+pub fn open_on_loop(
+    batch: &mut ProducedBatch<'_>,
+    rules: &Rules,
+    work: &mut DecompressionWork,
+    faults: &mut FaultBudget,
+    partition: &Partition,
+) -> Result<bool, BatchError> {
+    if !rules.must_open(batch.header()) {
+        return Ok(true);
+    }
+    let recompresses = batch.header().attributes.compression().is_ok_and(|codec| rules.recompresses(codec));
+    let bytes_per_work = if recompresses { 1 } else { READS_PER_RECOMPRESSION };
+    let bytes_max = LOOP_BYTES_MAX.saturating_sub(work.0) * bytes_per_work;
+    if batch.body().len() > bytes_max || recompresses && has_slow_codec(rules) {
+        return Ok(false);
+    }
+    let mut bytes_left = bytes_max;
+    let opened = record::open(batch, rules, &mut bytes_left);
+    work.0 += (bytes_max - bytes_left).div_ceil(bytes_per_work);
+    match opened {
+        Ok(()) => Ok(true),
+        Err(Invalid::Compressed(CodecError::TooLarge { .. })) => Ok(false),
+        Err(invalid) => Err(BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition)),
+    }
+}
+
+fn has_slow_codec(rules: &Rules) -> bool {
+    let is_zstd = |encoding: &record::Encoding| encoding.compression == Compression::Zstd;
+    let level = rules.encoding.filter(is_zstd).and_then(|encoding| encoding.level);
+    level.is_some_and(|level| level > LOOP_ZSTD_LEVEL_MAX)
+}
+
+/// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `bytes_left`, and refuses the
+/// batch if they exceed it.
+pub fn open_fully(
+    batch: &mut ProducedBatch<'_>,
+    rules: &Rules,
+    bytes_left: &mut usize,
+    faults: &mut FaultBudget,
+    partition: &Partition,
+) -> Result<(), BatchError> {
+    let opened = record::open(batch, rules, bytes_left);
+    opened.map_err(|invalid| BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition))
+}

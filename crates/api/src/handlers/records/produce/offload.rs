@@ -1,0 +1,70 @@
+//! Moves the batches of a turn (one read from a connection) to the pool when decompressing them takes too long for the event
+//! loop. The pool then appends them, too.
+//!
+//! All batches of the turn go to the pool, so that those of a connection stay in order, while the loop serves other
+//! connections. The batches of requests with `acks=0` are appended even if the connection closes meanwhile, because their
+//! producer doesn't send them again.
+
+use std::sync::Arc;
+
+use net::{CloseReason, LateResponse, PendingResponse};
+use record::Timestamp;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
+
+use super::append::TurnAppends;
+use super::requests::{ProduceRequests, TurnRequest, settle};
+use super::wait_for_acks;
+use crate::node::Node;
+
+/// Reserves memory for the turn's batches on the pool. When other turns hold too much of it, decompresses the batches on the
+/// event loop and returns `None`: their producer waits, but need not send them again.
+///
+/// # Errors
+/// There is no memory, and recompressing the batches on the event loop would take too long. The connection has to close.
+pub fn reserve_or_open(
+    node: &Node,
+    appends: &mut TurnAppends<'_>,
+) -> Result<Option<OwnedSemaphorePermit>, CloseReason> {
+    let reserved = node.clients.recompression_budget.try_reserve(appends.bytes());
+    if reserved.is_none() {
+        if appends.must_recompress() {
+            return Err("too many batches wait to be recompressed; the producer has to send this request again".into());
+        }
+        appends.open_all(node.config.max_request_bytes as usize, || true);
+    }
+    Ok(reserved)
+}
+
+/// Decompresses and appends the batches on a thread of the pool, then responds to the Produce requests. `reserved` is the memory
+/// for the batches.
+pub fn append_on_pool(
+    node: &Arc<Node>,
+    requests: ProduceRequests<'_>,
+    appends: TurnAppends<'_>,
+    reserved: OwnedSemaphorePermit,
+) -> PendingResponse {
+    let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
+    let mut appends = appends.into_owned();
+    let (done, appended) = oneshot::channel();
+    let has_acks_0 = requests.iter().any(|request| request.acks == 0);
+    let (node, responding) = (Arc::clone(node), Arc::clone(node));
+    tokio::task::spawn_local(async move {
+        let turn = node.clients.recompression_budget.pool_turn().await;
+        // The limit of an uncompressed request.
+        let max_bytes = node.config.max_request_bytes as usize;
+        let clock = node.clock.clone();
+        node.pools.general.run(Box::new(move || {
+            let _held = (reserved, turn);
+            if appends.open_all(max_bytes, || has_acks_0 || !done.is_closed()) {
+                appends.set_pool_append_time(Timestamp(clock.now_ms()));
+                // Fails when the connection has closed.
+                let _ = done.send(appends.append_all());
+            }
+        }));
+    });
+    Box::pin(async move {
+        let Ok(appended) = appended.await else { return LateResponse::Close("the node stops".into()) };
+        let close_reason = settle(&mut requests, &appended).close_reason;
+        wait_for_acks::respond_when_safe(responding, requests, appended, close_reason).await
+    })
+}

@@ -1,0 +1,242 @@
+//! Keeps the Produce requests of a turn (one read from a connection) with the state of their batches, and builds their responses.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use net::{CloseReason, Outbox};
+use partitions::partition::PartitionAppendError;
+use record::{PartitionIndex, Uuid};
+use smallvec::SmallVec;
+use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
+use wire::{ApiKey, Array, ErrorCode, KafkaError};
+
+use super::append::{PartitionAppend, StoredBatch};
+use super::batch_error::BatchError;
+use super::batch_position::BatchPosition;
+use super::required_acks::RequiredAcks;
+use crate::call::Responder;
+use crate::listener_view::{CurrentLeaders, ListenerView};
+use crate::node::Node;
+
+/// The Produce requests of a turn (one read from a connection), in order. In the usual case, a few requests with one partition
+/// each, this type and all that it contains allocate no memory.
+pub type ProduceRequests<'f> = SmallVec<[TurnRequest<'f>; 4]>;
+
+/// One Produce request of a turn (one read from a connection), without its records. It borrows names from the received request
+/// until it has to outlive the turn.
+pub struct TurnRequest<'n> {
+    /// The responder, which writes the response to this Produce request.
+    pub responder: Responder,
+    /// The index of the listener at which this Produce request arrived.
+    pub listener: usize,
+    /// The acknowledgement that the producer wants (`acks`): none for 0, one when the leader has the batches for 1, and one when all
+    /// replicas in sync have them for -1.
+    pub acks: i16,
+    /// The replicas that must have the batches before the acknowledgement.
+    pub safety: RequiredAcks,
+    /// The longest time that the producer wants to wait for the acknowledgement.
+    pub timeout: Duration,
+    /// The topics of the Produce request, in its order.
+    pub topics: SmallVec<[TurnTopic<'n>; 1]>,
+}
+
+/// One topic of a Produce request, with its partitions.
+pub struct TurnTopic<'n> {
+    /// The name of the topic; empty when the request uses topic ids.
+    pub name: Cow<'n, str>,
+    /// The id of the topic; zero when the request uses names.
+    pub id: Uuid,
+    /// The partitions of the topic, in the order of the request.
+    pub partitions: SmallVec<[TurnPartition; 1]>,
+}
+
+/// One partition of a Produce request, with the state of its batch.
+pub struct TurnPartition {
+    /// The index of the partition that the client sent. There may be no such partition.
+    pub index: i32,
+    /// The state of the batch that the producer sent for the partition.
+    pub batch: BatchState,
+}
+
+/// The state of one produced batch on its way to the log.
+pub enum BatchState {
+    /// The batch is valid, and waits to be appended together with the others that came with the same read from the connection.
+    Gathered(BatchPosition),
+    /// The batch is in the log of its partition.
+    Stored {
+        /// The offset and time of the batch, for the response.
+        batch: StoredBatch,
+        /// The index of the batch's partition among all partitions that got batches in the same turn (one read from a
+        /// connection).
+        append: usize,
+    },
+    /// The batch isn't in the log, or may not be there after a power failure. The producer gets an error.
+    Refused(BatchError),
+}
+
+/// The state of the Produce requests of one turn (one read from a connection) after their batches were appended.
+pub struct StateAfterAppend {
+    /// `true` when no response has to wait until the records are safe: on the disk, or on other replicas.
+    pub all_decided: bool,
+    /// The reason to close the connection after the responses; `None` unless a request with `acks=0` has failed.
+    pub close_reason: Option<CloseReason>,
+}
+
+/// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns whether the
+/// responses can be sent now, and whether the connection must close.
+pub fn settle(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend]) -> StateAfterAppend {
+    for request in requests.iter_mut() {
+        request.settle(appended);
+    }
+    let all_decided = refuse_unsafe(requests, appended, false);
+    let failed = requests.iter().find_map(TurnRequest::unanswerable_error);
+    let close_reason = failed.map(|error| format!("a produce request with acks=0 failed: {error}").into());
+    StateAfterAppend { all_decided, close_reason }
+}
+
+/// Marks batches as refused that are in the log but will not become as safe as their producers want. With `is_over`, the wait for
+/// that has ended, and batches that may still become safe are refused, too. Returns whether no batch has to wait any longer.
+pub fn refuse_unsafe(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend], is_over: bool) -> bool {
+    let mut all_decided = true;
+    for request in requests {
+        all_decided &= request.refuse_unsafe(appended, is_over);
+    }
+    all_decided
+}
+
+impl TurnRequest<'_> {
+    fn settle(&mut self, appended: &[PartitionAppend]) {
+        for state in self.batches_mut() {
+            if let BatchState::Gathered(position) = *state {
+                let append = position.append;
+                *state = match appended[append].outcome(position) {
+                    Ok(batch) => BatchState::Stored { batch, append },
+                    Err(refusal) => BatchState::Refused(refusal),
+                };
+            }
+        }
+    }
+
+    /// Refuses batches as [`refuse_unsafe`] does, for this Produce request only.
+    fn refuse_unsafe(&mut self, appended: &[PartitionAppend], is_over: bool) -> bool {
+        let (safety, mut all_decided) = (self.safety, true);
+        let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
+        for state in self.batches_mut() {
+            let BatchState::Stored { append, batch } = state else { continue };
+            let PartitionAppend { partition, .. } = &appended[*append];
+            match appended[*append].acknowledgement(safety).or_else(timed_out) {
+                Some(Ok(())) => {}
+                Some(Err(failure)) => {
+                    let (base_offset, append_time) = (batch.base_offset, batch.append_time);
+                    *state =
+                        BatchState::Refused(BatchError::unsafe_batch(&failure, partition, base_offset, append_time));
+                }
+                None => all_decided = false,
+            }
+        }
+        all_decided
+    }
+
+    /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other requests.
+    fn unanswerable_error(&self) -> Option<&KafkaError> {
+        let mut errors = self.batches().filter_map(|state| match state {
+            BatchState::Refused(refusal) => Some(&refusal.error),
+            _ => None,
+        });
+        errors.next().filter(|_| self.acks == 0)
+    }
+
+    /// Returns whether the response to this Produce request has to wait until the records are safe.
+    pub fn waits(&self, appended: &[PartitionAppend]) -> bool {
+        self.appends().any(|append| appended[append].acknowledgement(self.safety).is_none())
+    }
+
+    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn
+    /// (one read from a connection). There are none if the request has `acks=0`, and so no response.
+    pub fn appends(&self) -> impl Iterator<Item = usize> {
+        let stored = self.batches().filter_map(|state| match state {
+            BatchState::Stored { append, .. } => Some(*append),
+            BatchState::Gathered(_) | BatchState::Refused(_) => None,
+        });
+        stored.filter(|_| self.acks != 0)
+    }
+
+    /// Writes the response to this Produce request to the outbox, unless the request has `acks=0`. The response names the present
+    /// leaders of partitions that `node` doesn't lead (KIP-951).
+    pub fn respond(&self, appended: &[PartitionAppend], node: &Node, outbox: &mut Outbox) {
+        if self.acks == 0 {
+            return self.responder.leave_unanswered(ApiKey::PRODUCE, outbox);
+        }
+        // Apache Kafka builds its response from partitions, so a topic without partitions is missing there.
+        let topics = || self.topics.iter().filter(|topic| !topic.partitions.is_empty());
+        let mut partitions: SmallVec<[_; 1]> = topics().map(|topic| topic.responses(appended)).collect();
+        let view;
+        let mut node_endpoints = Array::EMPTY;
+        if self.batches().any(BatchState::is_for_other_leader) {
+            view = node.view();
+            let mut leaders = CurrentLeaders::new(ListenerView::new(&view, node, self.listener));
+            topics().zip(&mut partitions).for_each(|(topic, responses)| topic.add_leaders(responses, &mut leaders));
+            node_endpoints = leaders.into_endpoints();
+        }
+        let responses = topics().zip(&partitions).map(|(topic, partitions)| TopicProduceResponse {
+            name: &topic.name,
+            topic_id: topic.id,
+            partition_responses: Array::Slice(partitions),
+        });
+        let responses: SmallVec<[TopicProduceResponse<'_>; 1]> = responses.collect();
+        let response = ProduceResponse { responses: Array::Slice(&responses), node_endpoints, ..Default::default() };
+        self.responder.respond(outbox, &response);
+    }
+
+    /// Copies the topic names out of the received request, so that the request can outlive the turn.
+    pub fn into_owned(self) -> TurnRequest<'static> {
+        let owned = |topic: TurnTopic<'_>| TurnTopic { name: Cow::Owned(topic.name.into_owned()), ..topic };
+        let topics = self.topics.into_iter().map(owned).collect();
+        let TurnRequest { responder, listener, acks, safety, timeout, .. } = self;
+        TurnRequest { responder, listener, acks, safety, timeout, topics }
+    }
+
+    fn batches(&self) -> impl Iterator<Item = &BatchState> {
+        self.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| &partition.batch)
+    }
+
+    fn batches_mut(&mut self) -> impl Iterator<Item = &mut BatchState> {
+        self.topics.iter_mut().flat_map(|topic| &mut topic.partitions).map(|partition| &mut partition.batch)
+    }
+}
+
+impl TurnTopic<'_> {
+    fn responses(&self, appended: &[PartitionAppend]) -> SmallVec<[PartitionProduceResponse<'_>; 1]> {
+        self.partitions.iter().map(|partition| partition.response(appended)).collect()
+    }
+
+    /// Adds the present leader to each response of the topic that says that this node doesn't lead the partition.
+    fn add_leaders(&self, responses: &mut [PartitionProduceResponse<'_>], leaders: &mut CurrentLeaders<'_>) {
+        for response in responses.iter_mut().filter(|one| one.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
+            response.current_leader = leaders.find(&self.name, self.id, PartitionIndex(response.index));
+        }
+    }
+}
+
+impl BatchState {
+    /// Returns whether the batch was refused because this node doesn't lead its partition.
+    fn is_for_other_leader(&self) -> bool {
+        matches!(self, BatchState::Refused(refusal) if refusal.error.code == ErrorCode::NOT_LEADER_OR_FOLLOWER)
+    }
+}
+
+impl TurnPartition {
+    fn response(&self, appended: &[PartitionAppend]) -> PartitionProduceResponse<'_> {
+        match &self.batch {
+            BatchState::Stored { batch, append } => PartitionProduceResponse {
+                index: self.index,
+                base_offset: batch.base_offset.0,
+                log_append_time_ms: batch.append_time.0,
+                log_start_offset: appended[*append].partition.log_start_offset().0,
+                ..Default::default()
+            },
+            BatchState::Refused(refusal) => refusal.response(self.index),
+            BatchState::Gathered(_) => unreachable!("`settle` runs before the responses"),
+        }
+    }
+}

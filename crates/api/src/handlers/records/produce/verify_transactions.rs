@@ -1,0 +1,87 @@
+//! Lets producers begin transactions: before the first batch of a transaction enters a partition, the producer's coordinator must know
+//! that the partition belongs to the transaction.
+
+use std::sync::Arc;
+
+use net::{LateResponse, PendingResponse};
+use wire::{ErrorCode, KafkaError};
+
+use super::append::TurnAppends;
+use super::pending_verifications::RequestVerifications;
+use super::requests::{ProduceRequests, TurnRequest, settle};
+use super::{offload, wait_for_acks};
+use crate::node::Node;
+
+/// The first version of Produce whose producers know TRANSACTION_ABORTABLE.
+const ABORTABLE_FROM: i16 = 11;
+
+/// Asks the coordinators that are on this node and answer at once. Returns whether all batches may be appended now.
+pub fn enrol_at_once(node: &Node, appends: &mut TurnAppends<'_>) -> bool {
+    let mut waiting = std::mem::take(&mut appends.enrolments);
+    waiting.0.retain(|request| match node.coordinators.transactions.enrol_at_once(&request.enrolling) {
+        Some(answers) => {
+            apply(request, &answers, appends);
+            false
+        }
+        None => true,
+    });
+    appends.enrolments = waiting;
+    appends.enrolments.is_empty()
+}
+
+/// Waits for the coordinators of the producers, then appends the batches and responds to the Produce requests.
+pub fn append_when_enrolled(
+    node: &Arc<Node>,
+    requests: ProduceRequests<'_>,
+    appends: TurnAppends<'_>,
+) -> PendingResponse {
+    let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
+    let (node, mut appends) = (Arc::clone(node), appends.into_owned());
+    Box::pin(async move {
+        for request in std::mem::take(&mut appends.enrolments).0 {
+            let answers = node.coordinators.transactions.enrol(&request.enrolling).await;
+            apply(&request, &answers, &mut appends);
+        }
+        if appends.has_unopened() {
+            match offload::reserve_or_open(&node, &mut appends) {
+                Ok(None) => {}
+                Ok(Some(reserved)) => return offload::append_on_pool(&node, requests, appends, reserved).await,
+                Err(reason) => return LateResponse::Close(reason),
+            }
+        }
+        let appended = appends.append_all();
+        let close_reason = settle(&mut requests, &appended).close_reason;
+        wait_for_acks::respond_when_safe(node, requests, appended, close_reason).await
+    })
+}
+
+/// Refuses the batches of a request whose producer may not begin a transaction.
+fn apply(request: &RequestVerifications, answers: &[Result<(), ErrorCode>], appends: &mut TurnAppends<'_>) {
+    for (batch, answer) in request.batches.iter().zip(answers) {
+        if let Err(code) = answer {
+            appends.refuse(*batch, refusal(request, *code).into());
+        }
+    }
+}
+
+/// Converts the error code of a coordinator to one after which the producer does the right thing.
+fn refusal(request: &RequestVerifications, code: ErrorCode) -> KafkaError {
+    match code {
+        // Producers retry after it, and don't look for another leader.
+        ErrorCode::NETWORK_EXCEPTION
+        | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+        | ErrorCode::COORDINATOR_NOT_AVAILABLE
+        | ErrorCode::NOT_COORDINATOR => unverified(code),
+        ErrorCode::CONCURRENT_TRANSACTIONS if !request.enrolling.adds => unverified(code),
+        ErrorCode::TRANSACTION_ABORTABLE if request.version < ABORTABLE_FROM => {
+            KafkaError::new(ErrorCode::INVALID_TXN_STATE, "the partition was not added to the transaction")
+        }
+        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH.into(),
+        code => code.into(),
+    }
+}
+
+fn unverified(code: ErrorCode) -> KafkaError {
+    let message = format!("Unable to verify the partition has been added to the transaction. Underlying error: {code}");
+    KafkaError::new(ErrorCode::NOT_ENOUGH_REPLICAS, message)
+}

@@ -1,0 +1,124 @@
+//! Delays Produce responses until the records are safe, where an acknowledgement guarantees that: on the disk of this node, or on all
+//! replicas in sync. This is the fifth step of Produce.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use metrics::requests::WaitingRequest;
+use net::{CloseReason, LateResponse, Outbox};
+use partitions::partition::{AckPoint, AckWaiter};
+use smallvec::SmallVec;
+use tokio::time::Sleep;
+use wire::ApiKey;
+
+use super::append::PartitionAppend;
+use super::requests::{ProduceRequests, refuse_unsafe};
+use super::required_acks::RequiredAcks;
+use crate::node::Node;
+
+/// Responds to `requests` in order, when all appended batches are as safe as their producers want, or have failed. After the longest
+/// timeout of the requests, the other batches get REQUEST_TIMED_OUT, although they may become safe later. Closes the connection after
+/// the responses if there is a `close_reason`.
+pub fn respond_when_safe(
+    node: Arc<Node>,
+    mut requests: ProduceRequests<'static>,
+    appended: SmallVec<[PartitionAppend; 1]>,
+    close_reason: Option<CloseReason>,
+) -> net::PendingResponse {
+    let timeout = requests.iter().map(|request| request.timeout).max().unwrap_or_default();
+    let mut safe = AcksFuture {
+        missing: ack_points(&requests, &appended),
+        appended,
+        deadline: Box::pin(tokio::time::sleep(timeout)),
+        registrations: Vec::new(),
+        _waiting: WaitingRequest::begin(ApiKey::PRODUCE),
+    };
+    Box::pin(async move {
+        let lacks_lease = requests.iter().any(|request| request.safety == RequiredAcks::Followers);
+        let appended = tokio::select! {
+            biased;
+            appended = &mut safe => appended,
+            () = node.cluster.peers.lease().held(&node.clock), if lacks_lease => {
+                for request in requests.iter_mut().filter(|request| request.safety == RequiredAcks::Followers) {
+                    request.safety = RequiredAcks::SameLeader;
+                }
+                safe.missing = ack_points(&requests, &safe.appended);
+                (&mut safe).await
+            }
+        };
+        refuse_unsafe(&mut requests, &appended, true);
+        let write = Box::new(move |outbox: &mut Outbox| {
+            requests.iter().for_each(|request| request.respond(&appended, &node, outbox));
+        });
+        match close_reason {
+            Some(reason) => LateResponse::WriteAndClose(write, reason),
+            None => LateResponse::Write(write),
+        }
+    })
+}
+
+/// Returns the states for which the responses have to wait, each once, with the index of the partition in `appended`.
+fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppend]) -> Vec<(usize, AckPoint)> {
+    let mut points = Vec::new();
+    for request in requests {
+        for append in request.appends() {
+            let point = appended[append].ack_point(request.safety).map(|point| (append, point));
+            points.extend(point.filter(|point| !points.contains(point)));
+        }
+    }
+    points
+}
+
+/// A future that completes when all batches that were appended together are safe or have failed, or at the deadline.
+struct AcksFuture {
+    /// The results of the appends, one for each partition; empty after completion.
+    appended: SmallVec<[PartitionAppend; 1]>,
+    /// The states that partitions have not reached yet, each with the partition's index in `appended`.
+    missing: Vec<(usize, AckPoint)>,
+    deadline: Pin<Box<Sleep>>,
+    /// The active registrations with partitions, each with the partition's index in `appended`.
+    registrations: Vec<(usize, AckWaiter)>,
+    _waiting: WaitingRequest,
+}
+
+impl Future for AcksFuture {
+    type Output = SmallVec<[PartitionAppend; 1]>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let is_expired = self.deadline.as_mut().poll(cx).is_ready();
+        self.withdraw();
+        if !is_expired {
+            // Registers before it checks, so that no change is missed.
+            self.register(cx);
+            let AcksFuture { appended, missing, .. } = &mut *self;
+            missing.retain(|(append, point)| appended[*append].partition.acknowledgement(point).is_none());
+            if !missing.is_empty() {
+                return Poll::Pending;
+            }
+            self.withdraw();
+        }
+        Poll::Ready(std::mem::take(&mut self.appended))
+    }
+}
+
+impl AcksFuture {
+    fn register(&mut self, cx: &Context<'_>) {
+        let AcksFuture { appended, missing, registrations, .. } = self;
+        let register = |(append, point): &(usize, AckPoint)| (*append, appended[*append].partition.wake_at(point, cx));
+        registrations.extend(missing.iter().map(register));
+    }
+
+    fn withdraw(&mut self) {
+        for (append, waiter) in self.registrations.drain(..) {
+            self.appended[append].partition.withdraw(waiter);
+        }
+    }
+}
+
+impl Drop for AcksFuture {
+    fn drop(&mut self) {
+        self.withdraw();
+    }
+}

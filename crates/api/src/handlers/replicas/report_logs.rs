@@ -1,0 +1,41 @@
+//! ReportLogs (key 20007), version 0: takes a broker's logs of partitions without a leader, and elects leaders by them. Only Ottla has
+//! this API.
+
+use std::sync::Arc;
+
+use metadata::Intent;
+use metadata::decide::{EpochRange, RecoverPartitions, ReplicaLog};
+use net::Outbox;
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex};
+use wire::ErrorCode;
+use wire::messages::report_logs::{ReportLogsRequest, ReportLogsResponse, ReportedEpoch, ReportedLog};
+
+use crate::call::{Call, Handled};
+
+/// Responds when the elections that the logs allow are committed.
+pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+    let entry =
+        |log: ReportedLog<'_>| ((log.topic_id, PartitionIndex(log.partition_index)), vec![replica_log(&request, &log)]);
+    let logs = request.logs.iter().take(RecoverPartitions::LOGS_MAX).map(entry).collect();
+    let intent = Intent::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
+    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    Handled::later(async move {
+        let error_code = node.cluster.control.ask(intent).await.map_or_else(|error| error.code(), |_| ErrorCode::NONE);
+        move |outbox: &mut Outbox| responder.respond(outbox, &ReportLogsResponse { error_code, ..Default::default() })
+    })
+}
+
+fn replica_log(request: &ReportLogsRequest<'_>, log: &ReportedLog<'_>) -> ReplicaLog {
+    let range = |one: ReportedEpoch| EpochRange { epoch: LeaderEpoch(one.epoch), start: Offset(one.start_offset) };
+    ReplicaLog {
+        broker: BrokerId(request.broker_id),
+        broker_epoch: request.broker_epoch,
+        leader_epoch: LeaderEpoch(log.leader_epoch),
+        start: Offset(log.log_start_offset),
+        end: Offset(log.log_end_offset),
+        high_watermark: Offset(log.high_watermark),
+        epochs: log.epochs.iter().take(ReplicaLog::EPOCHS_MAX).map(range).collect(),
+        is_intact: log.is_intact,
+        is_damaged: log.is_damaged,
+    }
+}

@@ -1,0 +1,17 @@
+//! The handlers for logins, users, ACLs, delegation tokens and the certificates of nodes.
+
+mod acl_fields;
+pub mod alter_user_scram_credentials;
+pub mod check_access;
+pub mod create_acls;
+pub mod create_delegation_token;
+pub mod delete_acls;
+pub mod describe_acls;
+pub mod describe_delegation_token;
+pub mod describe_user_scram_credentials;
+pub mod expire_delegation_token;
+pub mod node_certificate;
+pub mod renew_delegation_token;
+pub mod sasl_authenticate;
+pub mod sasl_handshake;
+mod token_requests;

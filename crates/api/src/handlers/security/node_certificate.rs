@@ -1,0 +1,72 @@
+//! NodeCertificate (key 20005), version 0: has the private authority of the cluster sign the certificate of a node. Only Ottla has this
+//! API.
+//!
+//! All listeners serve it, because the request itself proves that its sender was invited or is a node. Only members of the
+//! cluster get more time for their certificates.
+
+use std::sync::Arc;
+
+use net::Outbox;
+use security::encryption::{SignedCertificate, SigningError, candidates, is_presented};
+use wire::ErrorCode;
+use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
+
+use crate::call::{Call, Handled};
+use crate::node::Node;
+
+/// The size of the largest request for a certificate, in bytes. One with a hundred long names is smaller.
+const REQUEST_BYTES_MAX: usize = 100_000;
+
+/// Responds with the certificate, once this node or another one that has the key of the authority has signed it.
+pub fn handle(call: &Call<'_>, request: NodeCertificateRequest<'_>, outbox: &mut Outbox) -> Handled {
+    let (node, responder) = (Arc::clone(call.node), call.responder());
+    if request.request.len() > REQUEST_BYTES_MAX {
+        let error_message = Some("the request for a certificate is too large");
+        let error_code = ErrorCode::INVALID_REQUEST;
+        let refusal = NodeCertificateResponse { error_code, error_message, ..Default::default() };
+        responder.respond(outbox, &refusal);
+        return Handled::Done;
+    }
+    let (text, is_passed_on) = (request.request.to_owned(), request.is_passed_on);
+    Handled::later(async move {
+        let signed = sign(&node, text, is_passed_on).await;
+        move |outbox: &mut Outbox| {
+            let refusal = signed.as_ref().err().map(|error| (code(error), error.to_string()));
+            let response = match &signed {
+                Ok(SignedCertificate { certificate, authority }) => {
+                    NodeCertificateResponse { certificate, authority, ..Default::default() }
+                }
+                Err(_) => NodeCertificateResponse::default(),
+            };
+            let error_code = refusal.as_ref().map_or(ErrorCode::NONE, |(code, _)| *code);
+            let error_message = refusal.as_ref().map(|(_, text)| &**text);
+            responder.respond(outbox, &NodeCertificateResponse { error_code, error_message, ..response });
+        }
+    })
+}
+
+async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<SignedCertificate, SigningError> {
+    let (certificates, now_ms, text) = (Arc::clone(&node.security.certificates), node.clock.now_ms(), request.clone());
+    let checked = node.pools.blocking_work.run(move || certificates.signing.check(&text, now_ms)).await;
+    match checked.map_err(|error| SigningError::Unavailable(error.to_string()))?? {
+        Some(pending) => {
+            let Some((old, to_holder)) = pending.renewed() else { return pending.sign(false, now_ms) };
+            let addresses = candidates(old, node.view().image(), &node.cluster.quorum.borrow().status);
+            pending.sign(is_presented(addresses, to_holder).await, now_ms)
+        }
+        None if is_passed_on => {
+            Err(SigningError::Unavailable("the node doesn't have the key of the cluster's authority".to_owned()))
+        }
+        None => {
+            let image = Arc::clone(node.view().image());
+            node.security.certificates.signing.ask_others(&request, &image).await
+        }
+    }
+}
+
+fn code(error: &SigningError) -> ErrorCode {
+    match error {
+        SigningError::Refused(_) => ErrorCode::INVALID_REQUEST,
+        SigningError::Unavailable(_) => ErrorCode::BROKER_NOT_AVAILABLE,
+    }
+}

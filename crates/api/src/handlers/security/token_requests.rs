@@ -1,0 +1,61 @@
+//! Functions that the handlers of delegation tokens share (KIP-48).
+
+use std::sync::Arc;
+
+use access::{Operation, Principal, Resource, ResourceType};
+use metadata::decide::{AlterDelegationToken, TokenChange};
+use metadata::{Intent, Reply};
+use security::authentication::TokenSecrets;
+use security::authorization::ClientAuthorization;
+use wire::ErrorCode;
+
+use crate::call::Call;
+use crate::node::Node;
+
+/// Returns the delegation tokens of this node, if the client may handle them: it must have logged in, and not by a token.
+///
+/// # Errors
+/// Kafka's error for the client.
+pub fn delegation<'c>(call: &Call<'c>) -> Result<&'c TokenSecrets, ErrorCode> {
+    let connection = call.connection;
+    if connection.is_delegated.get() || *connection.principal.borrow() == Principal::anonymous() {
+        return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    }
+    call.view.delegation().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
+}
+
+/// Returns the change that moves the end of the token with the secret `hmac`, at the request of the client.
+pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<TokenChange, ErrorCode> {
+    let id = delegation(call)?.find(hmac).cloned();
+    let by = call.connection.principal.borrow().as_str().into();
+    Ok(TokenChange::Move { id, by, to_ms })
+}
+
+/// Has the controller change a token, and writes that to the audit log. `rights` are those of the client. Returns the time at which the
+/// token ends, in milliseconds since 1970.
+pub async fn alter(
+    node: &Node,
+    rights: &ClientAuthorization,
+    change: Result<TokenChange, ErrorCode>,
+) -> Result<i64, ErrorCode> {
+    let change = change?;
+    let (operation, id) = match &change {
+        TokenChange::Create(token) => (Operation::Create, Some(Arc::clone(&token.token_id))),
+        TokenChange::Move { id, to_ms: Some(_), .. } => (Operation::Alter, id.clone()),
+        TokenChange::Move { id, to_ms: None, .. } => (Operation::Delete, id.clone()),
+    };
+    let intent = AlterDelegationToken { change, now_ms: node.clock.now_ms() };
+    let altered = match node.cluster.control.ask(Intent::AlterDelegationToken(intent)).await {
+        Ok(Reply::AlterDelegationToken(end_ms)) => Ok(end_ms),
+        Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
+        Err(error) => Err(error.code()),
+    };
+    let token = Resource { kind: ResourceType::DelegationToken, name: id.as_deref().unwrap_or_default() };
+    match altered {
+        Ok(_) if operation == Operation::Create => rights.note(operation, token, true, "made by the client"),
+        Ok(_) => rights.note(operation, token, true, "the client is the owner or a renewer"),
+        Err(code @ ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH) => rights.note(operation, token, false, code.message()),
+        Err(_) => {}
+    }
+    altered
+}

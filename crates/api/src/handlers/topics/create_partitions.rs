@@ -1,0 +1,82 @@
+//! CreatePartitions (key 37), versions 0-3: adds partitions to topics (KIP-195). v2 flexible.
+
+use std::sync::Arc;
+
+use access::{Operation, Resource};
+use metadata::decide::{CreatePartitions, MorePartitions, PartitionCreation};
+use net::Outbox;
+use partitions::error_codes::refusal_error;
+use record::BrokerId;
+use wire::messages::create_partitions::{
+    CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic, CreatePartitionsTopicResult,
+};
+use wire::{ErrorCode, KafkaError};
+
+use crate::call::{Call, Handled};
+
+/// The first version of CreatePartitions whose clients know the error for a used-up quota (KIP-599).
+const STRICT_FROM: i16 = 3;
+
+/// Adds partitions to the requested topics, and responds when the logs of the new partitions are open.
+pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+    let (rights, mut refused) = (call.authorization(), Vec::new());
+    let mut topics = Vec::new();
+    let mutations = call.mutations(STRICT_FROM);
+    let added = |topic: &CreatePartitionsTopic<'_>| {
+        let present = call.view.image().topic(topic.name).map_or(0, |topic| topic.partitions().count());
+        usize::try_from(topic.count).unwrap_or(0).saturating_sub(present)
+    };
+    let check = |topic: &CreatePartitionsTopic<'_>| {
+        rights.check(Operation::Alter, Resource::topic(topic.name))?;
+        if request.validate_only { Ok(()) } else { mutations.spend(added(topic)) }
+    };
+    for topic in &request.topics {
+        match check(&topic) {
+            Ok(()) => topics.push(more_partitions(&topic)),
+            Err(error) => refused.push(TopicResult { name: topic.name.to_owned(), error: Some(error) }),
+        }
+    }
+    let creation = CreatePartitions { topics, validate_only: request.validate_only };
+    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    Handled::later(async move {
+        let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
+        let mut results: Vec<TopicResult> = match node.cluster.control.create_partitions(creation).await {
+            Ok(results) => results.into_iter().map(TopicResult::new).collect(),
+            Err(error) => {
+                let failed = KafkaError::new(error.code(), error.to_string());
+                names.into_iter().map(|name| TopicResult { name, error: Some(failed.clone()) }).collect()
+            }
+        };
+        results.extend(refused);
+        move |outbox: &mut Outbox| {
+            let results = results.iter().map(TopicResult::response).collect();
+            responder.respond(outbox, &CreatePartitionsResponse { results, ..Default::default() });
+        }
+    })
+}
+
+fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> MorePartitions {
+    let assignments = topic.assignments.as_ref().map(|assignments| {
+        assignments.iter().map(|assignment| assignment.broker_ids.iter().map(BrokerId).collect()).collect()
+    });
+    MorePartitions { name: topic.name.to_owned(), count: topic.count, assignments }
+}
+
+struct TopicResult {
+    name: String,
+    error: Option<KafkaError>,
+}
+
+impl TopicResult {
+    fn new(creation: PartitionCreation) -> TopicResult {
+        TopicResult { error: creation.result.err().as_ref().map(refusal_error), name: creation.name }
+    }
+
+    fn response(&self) -> CreatePartitionsTopicResult<'_> {
+        CreatePartitionsTopicResult {
+            name: &self.name,
+            error_code: self.error.as_ref().map_or(ErrorCode::NONE, |error| error.code),
+            error_message: self.error.as_ref().and_then(|error| error.message.as_deref()),
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! CreateTopics (key 19), versions 2-7: creates topics. v4 default counts (KIP-464), v5 flexible, with counts and configs in
+//! the response (KIP-525), v7 topic ids (KIP-516).
+
+use std::sync::Arc;
+
+use access::{Operation, Resource};
+use cluster::{default_replicas, peers};
+use config::describe::{Described, Layers};
+use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreation};
+use net::Outbox;
+use partitions::error_codes::refusal_error;
+use partitions::internal_topics::is_internal;
+use record::{BrokerId, PartitionIndex, Uuid};
+use security::authorization::ClientAuthorization;
+use security::quotas::MutationQuota;
+use wire::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
+};
+use wire::{ErrorCode, KafkaError};
+
+use crate::call::{Call, Handled, Responder};
+use crate::node::Node;
+
+/// The first version of CreateTopics whose response contains the configs of the new topics.
+const CONFIGS_FROM: i16 = 5;
+/// The first version of CreateTopics whose clients know the error for a used-up quota (KIP-599).
+const STRICT_FROM: i16 = 6;
+
+/// Creates the requested topics, and responds when their logs are open.
+pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+    let rights = call.authorization();
+    let topics = request.topics.iter().map(|topic| new_topic(call.node, &topic));
+    let mutations = mutations(call, &request);
+    let check = |topic: &NewTopic| {
+        if rights.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
+            return Err(KafkaError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."));
+        }
+        if request.validate_only { Ok(()) } else { mutations.spend(partitions(topic, call.node)) }
+    };
+    let (mut allowed, mut refused) = (Vec::new(), Vec::new());
+    for topic in topics {
+        match check(&topic) {
+            Ok(()) => allowed.push(topic),
+            Err(error) => refused.push((topic.name, error)),
+        }
+    }
+    let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
+    let creation = default_replicas::decided_here(creation, &call.node.config, call.view.image());
+    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    Handled::later(async move {
+        let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
+        let results = node.cluster.control.create_topics(creation).await;
+        move |outbox: &mut Outbox| {
+            let view = node.view();
+            let layers = Layers::new(&node.config, view.image());
+            let mut answers: Vec<TopicResult<'_>> = match &results {
+                Ok(results) => {
+                    let answer = |creation| TopicResult::new(creation, &layers, &rights, responder.version());
+                    results.iter().map(answer).collect()
+                }
+                Err(error) => {
+                    let error = KafkaError::new(error.code(), error.to_string());
+                    names.iter().map(|name| TopicResult { name, result: Err(error.clone()) }).collect()
+                }
+            };
+            answers.extend(refused.iter().map(|(name, error)| TopicResult { name, result: Err(error.clone()) }));
+            respond(responder, &answers, outbox);
+        }
+    })
+}
+
+/// Prepares to count the partitions of the request. Nodes send it too, for topics that their clients need but don't create themselves.
+fn mutations(call: &Call<'_>, request: &CreateTopicsRequest<'_>) -> MutationQuota {
+    if request.topics.iter().all(|topic| is_internal(topic.name)) {
+        call.exempt_node();
+    }
+    let mutations = call.mutations(STRICT_FROM);
+    // A pause would hold up all requests that the node forwards. Refusals keep the rate without one, so the client id gains nothing.
+    if call.version() >= STRICT_FROM && !call.is_forwarded && peers::is_client_id(call.client_id) {
+        call.exempt_node();
+    }
+    mutations
+}
+
+fn new_topic(node: &Node, topic: &CreatableTopic<'_>) -> NewTopic {
+    let assignments = topic.assignments.iter().map(|assignment| ReplicaAssignment {
+        index: PartitionIndex(assignment.partition_index),
+        replicas: assignment.broker_ids.iter().map(BrokerId).collect(),
+    });
+    let configs = topic.configs.iter().map(|config| (config.name.to_owned(), config.value.map(str::to_owned)));
+    NewTopic {
+        num_partitions: topic.num_partitions,
+        replication_factor: topic.replication_factor,
+        assignments: assignments.collect(),
+        configs: configs.collect(),
+        ..node.new_topic(topic.name)
+    }
+}
+
+/// Returns the number of partitions that a new topic gets.
+fn partitions(topic: &NewTopic, node: &Node) -> usize {
+    let wanted = if topic.num_partitions < 0 { node.config.num_partitions } else { topic.num_partitions };
+    match topic.assignments.len() {
+        0 => usize::try_from(wanted).unwrap_or(0),
+        assigned => assigned,
+    }
+}
+
+struct TopicResult<'r> {
+    name: &'r str,
+    /// The new topic with its configs, or the error for the client if it wasn't created. The configs are `None` if the client may not read
+    /// them.
+    result: Result<(&'r CreatedTopic, Option<Vec<Described<'r>>>), KafkaError>,
+}
+
+impl<'r> TopicResult<'r> {
+    fn new(
+        creation: &'r TopicCreation,
+        layers: &Layers<'r>,
+        rights: &ClientAuthorization,
+        version: i16,
+    ) -> TopicResult<'r> {
+        let described = |created: &'r CreatedTopic| {
+            let may_read = rights.may(Operation::DescribeConfigs, Resource::topic(&creation.name));
+            let configs = (version >= CONFIGS_FROM && may_read).then(|| layers.new_topic(&created.configs));
+            (created, configs)
+        };
+        TopicResult { name: &creation.name, result: creation.result.as_ref().map(described).map_err(refusal_error) }
+    }
+
+    fn response(&self) -> CreatableTopicResult<'_> {
+        let result = CreatableTopicResult { name: self.name, error_message: None, ..Default::default() };
+        match &self.result {
+            Ok((created, None)) => CreatableTopicResult {
+                topic_id: created.id,
+                topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+                ..result
+            },
+            Ok((created, Some(configs))) => CreatableTopicResult {
+                topic_id: created.id,
+                configs: Some(configs.iter().map(config).collect()),
+                num_partitions: created.num_partitions,
+                replication_factor: created.replication_factor,
+                ..result
+            },
+            Err(error) => CreatableTopicResult {
+                error_code: error.code,
+                error_message: error.message.as_deref(),
+                topic_id: Uuid::ZERO,
+                ..result
+            },
+        }
+    }
+}
+
+fn config<'r>(described: &'r Described<'_>) -> CreatableTopicConfigs<'r> {
+    CreatableTopicConfigs {
+        name: described.name,
+        value: described.value.as_deref(),
+        read_only: described.read_only,
+        config_source: described.source as i8,
+        is_sensitive: described.is_sensitive(),
+    }
+}
+
+fn respond(responder: Responder, results: &[TopicResult<'_>], outbox: &mut Outbox) {
+    let topics = results.iter().map(TopicResult::response).collect();
+    responder.respond(outbox, &CreateTopicsResponse { topics, ..Default::default() });
+}

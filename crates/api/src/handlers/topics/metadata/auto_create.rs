@@ -1,0 +1,75 @@
+//! Creates the missing topics that a Metadata request names (`auto.create.topics.enable`).
+
+use std::sync::Arc;
+
+use net::Outbox;
+use partitions::internal_topics::is_internal;
+use wire::{ErrorCode, KafkaError};
+
+use super::response::{CreationFailure, MetadataQuery};
+use crate::call::{Call, Handled};
+use crate::node::Node;
+use crate::topic_creation::{self, create_internal_topic};
+
+/// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics by itself.
+pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
+    if !call.node.config.auto_create_topics {
+        return Vec::new();
+    }
+    let valid = query.topic_names().filter(|name| metadata::check_topic_name(name).is_ok());
+    let mut missing: Vec<_> = valid.filter(|name| call.view.image().topic(name).is_none()).cloned().collect();
+    missing.sort_unstable();
+    missing.dedup();
+    missing
+}
+
+/// Creates the `missing` topics, then responds to the Metadata request. The client may not create the `refused` topics.
+pub fn create_then_respond(
+    call: &Call<'_>,
+    query: MetadataQuery,
+    missing: Vec<String>,
+    refused: Vec<CreationFailure>,
+) -> Handled {
+    let node = Arc::clone(call.node);
+    Handled::later(async move {
+        let mut failures = create(&node, missing).await;
+        failures.extend(refused);
+        move |outbox: &mut Outbox| query.respond(&node, &node.view(), &failures, outbox)
+    })
+}
+
+async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
+    let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(|name| is_internal(name));
+    let mut failures = Vec::new();
+    for name in internal {
+        if !create_internal_topic(node, &name).await {
+            // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and rejects
+            // writes of clients with this error. The error for a missing topic would make clients retry until they give up.
+            failures.push(CreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
+        }
+    }
+    if !missing.is_empty() {
+        failures.extend(create_client_topics(node, missing).await);
+    }
+    failures
+}
+
+async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
+    let topics = missing.iter().map(|name| node.new_topic(name)).collect();
+    let failed = topic_creation::create(node, topics).await.into_iter();
+    failed
+        .filter_map(|failed| Some(CreationFailure { name: failed.name, error: client_error(failed.error)? }))
+        .collect()
+}
+
+/// Returns the error for a client whose Metadata request names a missing topic that could not be created; `None` when another
+/// request has created the topic meanwhile.
+fn client_error(error: KafkaError) -> Option<KafkaError> {
+    match error.code {
+        ErrorCode::TOPIC_ALREADY_EXISTS => None,
+        // The name is valid, so it must collide with that of another topic, as `a_b` and `a.b` do. The error is that of Apache
+        // Kafka.
+        ErrorCode::INVALID_TOPIC_EXCEPTION => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+        _ => Some(error),
+    }
+}

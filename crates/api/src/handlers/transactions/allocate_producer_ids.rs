@@ -1,0 +1,29 @@
+//! AllocateProducerIds (key 67), version 0: gives a broker a block of ids for idempotent producers (KIP-730).
+
+use std::sync::Arc;
+
+use metadata::decide::AllocateProducerIds;
+use metadata::{Intent, Reply};
+use net::Outbox;
+use record::BrokerId;
+use wire::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
+
+use crate::call::{Call, Handled};
+
+/// Responds with the block, when its allocation is committed.
+pub fn handle(call: &Call<'_>, request: AllocateProducerIdsRequest, _outbox: &mut Outbox) -> Handled {
+    let allocation = AllocateProducerIds { broker: BrokerId(request.broker_id), broker_epoch: request.broker_epoch };
+    let (responder, node) = (call.responder(), Arc::clone(call.node));
+    Handled::later(async move {
+        let response = match node.cluster.control.ask(Intent::AllocateProducerIds(allocation)).await {
+            Ok(Reply::AllocateProducerIds(block)) => AllocateProducerIdsResponse {
+                producer_id_start: block.first.0,
+                producer_id_len: block.len,
+                ..Default::default()
+            },
+            Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
+            Err(error) => AllocateProducerIdsResponse { error_code: error.code(), ..Default::default() },
+        };
+        move |outbox: &mut Outbox| responder.respond(outbox, &response)
+    })
+}

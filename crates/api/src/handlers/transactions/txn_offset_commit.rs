@@ -1,0 +1,158 @@
+//! TxnOffsetCommit (key 28), versions 0-5: stores offsets of a group when a transaction commits. v2 leader epochs, v3 flexible, and the
+//! member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 also adds the group to the transaction (KIP-890).
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use access::{Operation, Resource};
+use coordinator_runtime::groups::OFFSETS_TOPIC;
+use coordinator_runtime::shards::HostedShard;
+use coordinator_runtime::transactions::{PartitionToVerify, Verification};
+use net::Outbox;
+use partitions::view::View;
+use record::{PartitionIndex, Timestamp};
+use security::authorization::ClientAuthorization;
+use wire::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse, TxnOffsetCommitResponsePartition,
+    TxnOffsetCommitResponseTopic,
+};
+use wire::{Array, ErrorCode, Message as _, Reader, Writer};
+
+use super::identity;
+use crate::call::{Call, Handled};
+use crate::node::Node;
+
+/// The first version of TxnOffsetCommit that also adds the group to the transaction.
+const ADDS_FROM: i16 = 5;
+/// The first version of TxnOffsetCommit whose senders retry after COORDINATOR_LOAD_IN_PROGRESS.
+const LOADING_FROM: i16 = 2;
+
+/// The name of a topic, with the result of each partition.
+type Results = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
+
+/// Stores the offsets until the transaction ends, and responds when that is safe.
+pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> Handled {
+    let (node, responder) = (Arc::clone(call.node), call.responder());
+    let (version, rights) = (call.version(), call.authorization());
+    // The coordinator of the transaction may be another broker, and the received request is gone until it answers.
+    let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
+    request.encode(&mut Writer::new(&mut bytes, &mut cuts), version);
+    Handled::later(async move {
+        let results = commit(&node, &bytes, version, &rights).await;
+        move |outbox: &mut Outbox| {
+            let topics = results.iter().map(|(name, partitions)| TxnOffsetCommitResponseTopic {
+                name,
+                partitions: partitions
+                    .iter()
+                    .map(|(partition_index, error_code)| TxnOffsetCommitResponsePartition {
+                        partition_index: *partition_index,
+                        error_code: *error_code,
+                    })
+                    .collect(),
+            });
+            responder.respond(outbox, &TxnOffsetCommitResponse { topics: topics.collect(), ..Default::default() });
+        }
+    })
+}
+
+async fn commit(node: &Node, bytes: &[u8], version: i16, rights: &ClientAuthorization) -> Results {
+    let request: TxnOffsetCommitRequest<'_> =
+        wire::decode_body(Reader::new(bytes), version).expect("the request was decoded before");
+    let view = node.view().clone();
+    let refused = check(&request, rights);
+    let missing = |topic: &str, index: i32| {
+        let exists = view.image().topic(topic).is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
+        let missing = (!exists).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        refused.get(topic).copied().or(missing)
+    };
+    let existing: Array<'_, _> = request
+        .topics
+        .iter()
+        .filter_map(|topic| {
+            let partitions: Array<'_, _> = topic
+                .partitions
+                .iter()
+                .filter(|partition| missing(topic.name, partition.partition_index).is_none())
+                .collect();
+            (!partitions.is_empty()).then_some(TxnOffsetCommitRequestTopic { name: topic.name, partitions })
+        })
+        .collect();
+    let stored = match existing.is_empty() {
+        true => Ok(Vec::new()),
+        false => {
+            let request = TxnOffsetCommitRequest { topics: existing, ..request.clone() };
+            store(node, &view, &request, version).await
+        }
+    };
+    let stored = stored.map_err(|code| match code {
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < LOADING_FROM => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        code => code,
+    });
+    let mut codes = stored.iter().flatten().copied();
+    let mut result = |topic: &str, index: i32| {
+        let code = missing(topic, index).or(stored.as_ref().err().copied()).or_else(|| codes.next());
+        (index, code.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR))
+    };
+    let topics = request.topics.iter().map(|topic| {
+        (topic.name.into(), topic.partitions.iter().map(|of| result(topic.name, of.partition_index)).collect())
+    });
+    topics.collect()
+}
+
+/// Returns the error of each topic whose offsets the client may not commit.
+fn check<'r>(request: &TxnOffsetCommitRequest<'r>, rights: &ClientAuthorization) -> HashMap<&'r str, ErrorCode> {
+    let checked = rights.check(Operation::Write, Resource::transactional_id(request.transactional_id));
+    let checked = checked.and_then(|()| rights.check(Operation::Read, Resource::group(request.group_id)));
+    let check = |name| checked.and_then(|()| rights.check(Operation::Read, Resource::topic(name)));
+    request.topics.iter().filter_map(|topic| Some((topic.name, check(topic.name).err()?))).collect()
+}
+
+/// Stores the offsets of existing partitions. Returns an error code for each.
+async fn store(
+    node: &Node,
+    view: &View,
+    request: &TxnOffsetCommitRequest<'_>,
+    version: i16,
+) -> Result<Vec<ErrorCode>, ErrorCode> {
+    if request.transactional_id.is_empty() {
+        return Err(ErrorCode::INVALID_REQUEST);
+    }
+    let shard = node.coordinators.groups.shard_of_group(request.group_id)?;
+    shard.check_writable()?;
+    enrol(node, view, &shard, request, version).await?;
+    let producer = identity(request.producer_id, request.producer_epoch);
+    let ran = shard.run_in_transaction(producer, |state, step| state.txn_offset_commit(step, request))?;
+    ran.committed().await
+}
+
+/// Lets the producer write to the partition of `__consumer_offsets` that stores the group.
+async fn enrol(
+    node: &Node,
+    view: &View,
+    shard: &HostedShard,
+    request: &TxnOffsetCommitRequest<'_>,
+    version: i16,
+) -> Result<(), ErrorCode> {
+    let (partition, producer) = (shard.partition(), identity(request.producer_id, request.producer_epoch));
+    let now = Timestamp(node.clock.now_ms());
+    let begun = partition.begin_enrolment(producer.id, producer.epoch, 0, now);
+    let Some(enrolment) = begun.map_err(|_| ErrorCode::INVALID_PRODUCER_EPOCH)? else { return Ok(()) };
+    let topic = view.topic(OFFSETS_TOPIC).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+    let (topic, partition) = (Arc::clone(&topic.name), Arc::clone(partition));
+    let enrolling = Verification {
+        transactional_id: request.transactional_id.into(),
+        producer,
+        adds: version >= ADDS_FROM,
+        partitions: vec![PartitionToVerify { topic, partition, enrolment }],
+    };
+    let answers = node.coordinators.transactions.enrol(&enrolling).await;
+    answers.into_iter().collect::<Result<(), _>>().map_err(|code| match code {
+        // Producers retry after this code without looking for another coordinator.
+        ErrorCode::NETWORK_EXCEPTION | ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {
+            ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+        }
+        ErrorCode::TRANSACTION_ABORTABLE if version < 4 => ErrorCode::INVALID_TXN_STATE,
+        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
+        code => code,
+    })
+}

@@ -1,0 +1,19 @@
+//! Serves Kafka's protocol: one handler for each API.
+//!
+//! Follow one request: [`turn`] takes the requests of one read from a connection, and [`table`] names the handler of each API. A handler in [`handlers`] gets a [`call`] with the [`node`], whose parts come from the crates `partitions`, `coordinator-runtime`, `cluster` and `security`.
+//!
+//! Not in this crate: sockets (`net`), the encoding of messages (`wire`), and the start of a node (`broker`).
+
+pub mod call;
+pub mod clients;
+mod cluster_authorization;
+pub mod handlers;
+mod listener_view;
+pub mod log_levels;
+pub mod login;
+pub mod node;
+pub mod pools;
+pub mod refused_request;
+pub mod table;
+pub mod topic_creation;
+pub mod turn;

@@ -1,0 +1,89 @@
+//! Holds the parts of a node that its request handlers share.
+
+use std::sync::Arc;
+
+use arc_swap::Guard;
+use cluster::Cluster;
+use config::{Config, topic};
+use coordinator_runtime::Coordinators;
+use host::{Clock, Rng};
+use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
+use metrics::Metrics;
+use partitions::Partitions;
+use partitions::view::View;
+use record::Uuid;
+use security::Security;
+
+use crate::clients::Clients;
+use crate::log_levels::LogLevels;
+use crate::pools::Pools;
+
+/// The parts of a node that its request handlers share.
+pub struct Node {
+    /// The settings as read at the start. Changes at run time are in the cluster metadata.
+    pub config: Config,
+    /// The clock for all times in requests, responses and logs.
+    pub clock: Clock,
+    /// The source of random numbers, for ids.
+    pub rng: Rng,
+    /// The threads for work that must not block an event loop.
+    pub pools: Pools,
+    /// The hosted partitions, their log directories and their replication.
+    pub partitions: Partitions,
+    /// The coordinators of groups and transactions.
+    pub coordinators: Coordinators,
+    /// The controller, the quorum and the other nodes.
+    pub cluster: Cluster,
+    /// The logins, certificates, audit log and quotas.
+    pub security: Security,
+    /// The telemetry of clients, and limits on their connections and batches.
+    pub clients: Clients,
+    /// The counters for Prometheus.
+    pub metrics: Arc<Metrics>,
+    /// The levels of the loggers, which clients can change at run time.
+    pub log_levels: LogLevels,
+}
+
+impl Node {
+    /// Returns the latest view of the cluster: the metadata and the open partitions.
+    pub fn view(&self) -> Guard<Arc<View>> {
+        self.partitions.published.load()
+    }
+
+    /// Returns a request to the controller to create topics, with the broker's default numbers of partitions and replicas. The
+    /// caller adds the topics. With `validate_only`, the controller only checks the request.
+    pub fn topic_creation(&self, validate_only: bool) -> CreateTopics {
+        let defaults = TopicDefaults {
+            num_partitions: self.config.num_partitions,
+            replication_factor: self.config.default_replication_factor,
+        };
+        CreateTopics { topics: Vec::new(), validate_only, defaults, check_configs: topic::check }
+    }
+
+    /// Returns a topic to be created, with this name, a new id, and defaults for everything else.
+    pub fn new_topic(&self, name: &str) -> NewTopic {
+        NewTopic {
+            name: name.to_owned(),
+            id: random_id(&self.rng),
+            num_partitions: -1,
+            replication_factor: -1,
+            assignments: Vec::new(),
+            configs: Vec::new(),
+        }
+    }
+}
+
+/// Returns a random id (RFC 9562, version 4) whose text doesn't begin with a dash. Apache Kafka avoids such ids too, because
+/// command line tools take them for options.
+pub fn random_id(rng: &Rng) -> Uuid {
+    loop {
+        let mut bytes = [0; 16];
+        rng.fill(&mut bytes);
+        bytes[6] = bytes[6] & 0x0f | 0x40;
+        bytes[8] = bytes[8] & 0x3f | 0x80;
+        let id = Uuid(bytes);
+        if !id.to_string().starts_with('-') {
+            return id;
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! [`Pools`]: the threads on which requests do what must not block an event loop.
+
+use std::io;
+use std::sync::Arc;
+
+use host::Pool;
+use net::{BLOCKING_CALLS_MAX, BlockingPool};
+
+const THREADS_PER_POOL: usize = 2;
+
+/// The thread pools of a node, and the queues through which requests use them.
+pub struct Pools {
+    /// The threads for work that blocks on the disk or takes long.
+    pub general: Arc<Pool>,
+    /// The queue through which requests run blocking work on `general`.
+    pub blocking_work: BlockingPool,
+    /// The queue for queries of the page cache. They run one at a time, so that other work always finds a free thread.
+    pub page_cache_queries: BlockingPool,
+    /// The threads on which fetches look up records that the page cache lacks.
+    pub disk_lookups: BlockingPool,
+}
+
+impl Pools {
+    /// Starts the threads.
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start() -> io::Result<Pools> {
+        let general = Arc::new(Pool::new("pool", THREADS_PER_POOL)?);
+        let lookups = Arc::new(Pool::new("look-up", THREADS_PER_POOL)?);
+        Ok(Pools {
+            blocking_work: BlockingPool::new(&general, BLOCKING_CALLS_MAX),
+            page_cache_queries: BlockingPool::new(&general, 1),
+            disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),
+            general,
+        })
+    }
+}

@@ -1,0 +1,189 @@
+//! The table of all APIs that the broker serves. An API has one entry in it, its messages in `wire/src/messages/` and its handler
+//! in `handlers/`, in files with the same name.
+//!
+//! [`turn`](crate::turn) finds the handler of each request here, and ApiVersions reports the table to clients.
+
+use wire::messages::produce::ProduceRequest;
+use wire::{Api as _, RequestHeader};
+
+use crate::call::{Api, Handler};
+use crate::handlers;
+
+/// Builds the entry of an API in `TABLE`, with its key, versions and handler, from the type of its requests. For example,
+/// `records::fetch::FetchRequest` stands for the messages in `wire::messages::fetch` and the handler in `handlers::records::fetch`.
+///
+/// A word before it marks an API that not only brokers serve: `decided` one that changes the cluster metadata, `everywhere` another one
+/// that controllers serve, too, and `between nodes` one that only nodes use. `prepared` stands before an API that changes the metadata
+/// after the node that was asked has done a part of the work.
+macro_rules! api {
+    ($subject:ident::$name:ident::$request:ident) => {
+        api!($subject::$name::$request, decision: false, nodes: false, controllers: false)
+    };
+    (everywhere $subject:ident::$name:ident::$request:ident) => {
+        api!($subject::$name::$request, decision: false, nodes: false, controllers: true)
+    };
+    (decided $subject:ident::$name:ident::$request:ident) => {
+        api!($subject::$name::$request, decision: true, nodes: false, controllers: true)
+    };
+    (prepared $subject:ident::$name:ident::$request:ident) => {
+        Api { is_prepared: true, ..api!(decided $subject::$name::$request) }
+    };
+    (between nodes $subject:ident::$name:ident::$request:ident) => {
+        api!($subject::$name::$request, decision: false, nodes: true, controllers: true)
+    };
+    (decided between nodes $subject:ident::$name:ident::$request:ident) => {
+        api!($subject::$name::$request, decision: true, nodes: true, controllers: true)
+    };
+    ($subject:ident::$name:ident::$request:ident, decision: $decision:expr, nodes: $nodes:expr, controllers: $controllers:expr) => {
+        Api {
+            is_decision: $decision,
+            is_prepared: false,
+            is_for_nodes: $nodes,
+            is_for_controllers: $controllers,
+            key: wire::messages::$name::$request::API_KEY,
+            versions: wire::messages::$name::$request::VERSIONS,
+            advertised_min: wire::messages::$name::$request::VERSIONS.min,
+            handler: Handler::PerRequest(|call, body, outbox| {
+                let request: wire::messages::$name::$request = wire::decode_request(body, call.version())?;
+                Ok(handlers::$subject::$name::handle(call, request, outbox))
+            }),
+        }
+    };
+}
+
+/// The APIs that the broker serves, ordered by API key.
+pub const TABLE: &[Api] = &[
+    // ApiVersions reports versions 0-2 too, although the broker rejects them: old librdkafka versions take them for the sign
+    // that the broker supports compression (KAFKA-18659).
+    Api {
+        key: ProduceRequest::API_KEY,
+        versions: ProduceRequest::VERSIONS,
+        advertised_min: 0,
+        is_decision: false,
+        is_prepared: false,
+        is_for_nodes: false,
+        is_for_controllers: false,
+        handler: Handler::PerTurn,
+    },
+    api!(everywhere records::fetch::FetchRequest),
+    api!(records::list_offsets::ListOffsetsRequest),
+    api!(topics::metadata::MetadataRequest),
+    api!(groups::offset_commit::OffsetCommitRequest),
+    api!(groups::offset_fetch::OffsetFetchRequest),
+    api!(groups::find_coordinator::FindCoordinatorRequest),
+    api!(groups::join_group::JoinGroupRequest),
+    api!(groups::heartbeat::HeartbeatRequest),
+    api!(groups::leave_group::LeaveGroupRequest),
+    api!(groups::sync_group::SyncGroupRequest),
+    api!(groups::describe_groups::DescribeGroupsRequest),
+    api!(groups::list_groups::ListGroupsRequest),
+    api!(everywhere security::sasl_handshake::SaslHandshakeRequest),
+    api!(everywhere clients::api_versions::ApiVersionsRequest),
+    api!(decided topics::create_topics::CreateTopicsRequest),
+    api!(decided topics::delete_topics::DeleteTopicsRequest),
+    api!(records::delete_records::DeleteRecordsRequest),
+    api!(transactions::init_producer_id::InitProducerIdRequest),
+    api!(records::offset_for_leader_epoch::OffsetForLeaderEpochRequest),
+    api!(transactions::add_partitions_to_txn::AddPartitionsToTxnRequest),
+    api!(transactions::add_offsets_to_txn::AddOffsetsToTxnRequest),
+    api!(transactions::end_txn::EndTxnRequest),
+    api!(transactions::write_txn_markers::WriteTxnMarkersRequest),
+    api!(transactions::txn_offset_commit::TxnOffsetCommitRequest),
+    api!(everywhere security::describe_acls::DescribeAclsRequest),
+    api!(decided security::create_acls::CreateAclsRequest),
+    api!(decided security::delete_acls::DeleteAclsRequest),
+    api!(everywhere configs::describe_configs::DescribeConfigsRequest),
+    api!(prepared configs::alter_configs::AlterConfigsRequest),
+    api!(replicas::alter_replica_log_dirs::AlterReplicaLogDirsRequest),
+    api!(replicas::describe_log_dirs::DescribeLogDirsRequest),
+    api!(decided topics::create_partitions::CreatePartitionsRequest),
+    api!(decided security::create_delegation_token::CreateDelegationTokenRequest),
+    api!(decided security::renew_delegation_token::RenewDelegationTokenRequest),
+    api!(decided security::expire_delegation_token::ExpireDelegationTokenRequest),
+    api!(everywhere security::describe_delegation_token::DescribeDelegationTokenRequest),
+    api!(groups::delete_groups::DeleteGroupsRequest),
+    api!(decided replicas::elect_leaders::ElectLeadersRequest),
+    api!(prepared configs::incremental_alter_configs::IncrementalAlterConfigsRequest),
+    api!(everywhere security::sasl_authenticate::SaslAuthenticateRequest),
+    api!(decided replicas::alter_partition_reassignments::AlterPartitionReassignmentsRequest),
+    api!(decided replicas::list_partition_reassignments::ListPartitionReassignmentsRequest),
+    api!(groups::offset_delete::OffsetDeleteRequest),
+    api!(clients::describe_client_quotas::DescribeClientQuotasRequest),
+    api!(decided clients::alter_client_quotas::AlterClientQuotasRequest),
+    api!(everywhere security::describe_user_scram_credentials::DescribeUserScramCredentialsRequest),
+    api!(decided security::alter_user_scram_credentials::AlterUserScramCredentialsRequest),
+    api!(decided quorum::describe_quorum::DescribeQuorumRequest),
+    api!(decided cluster::update_features::UpdateFeaturesRequest),
+    api!(between nodes replicas::alter_partition::AlterPartitionRequest),
+    api!(between nodes cluster::envelope::EnvelopeRequest),
+    api!(between nodes quorum::fetch_snapshot::FetchSnapshotRequest),
+    api!(everywhere cluster::describe_cluster::DescribeClusterRequest),
+    api!(transactions::describe_producers::DescribeProducersRequest),
+    api!(between nodes cluster::broker_registration::BrokerRegistrationRequest),
+    api!(between nodes cluster::broker_heartbeat::BrokerHeartbeatRequest),
+    api!(decided cluster::unregister_broker::UnregisterBrokerRequest),
+    api!(transactions::describe_transactions::DescribeTransactionsRequest),
+    api!(transactions::list_transactions::ListTransactionsRequest),
+    api!(between nodes transactions::allocate_producer_ids::AllocateProducerIdsRequest),
+    api!(groups::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest),
+    api!(groups::consumer_group_describe::ConsumerGroupDescribeRequest),
+    api!(between nodes cluster::controller_registration::ControllerRegistrationRequest),
+    api!(clients::get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest),
+    api!(clients::push_telemetry::PushTelemetryRequest),
+    api!(between nodes replicas::assign_replicas_to_dirs::AssignReplicasToDirsRequest),
+    api!(configs::list_config_resources::ListConfigResourcesRequest),
+    api!(topics::describe_topic_partitions::DescribeTopicPartitionsRequest),
+    api!(decided quorum::add_raft_voter::AddRaftVoterRequest),
+    api!(decided quorum::remove_raft_voter::RemoveRaftVoterRequest),
+    api!(decided between nodes quorum::update_raft_voter::UpdateRaftVoterRequest),
+    api!(groups::explain_group::ExplainGroupRequest),
+    api!(between nodes quorum::quorum_messages::QuorumMessagesRequest),
+    api!(between nodes cluster::node_state::NodeStateRequest),
+    api!(decided between nodes cluster::join_cluster::JoinClusterRequest),
+    api!(everywhere security::node_certificate::NodeCertificateRequest),
+    api!(everywhere security::check_access::CheckAccessRequest),
+    api!(between nodes replicas::report_logs::ReportLogsRequest),
+];
+
+/// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.
+pub fn find(header: &RequestHeader<'_>) -> Option<&'static Api> {
+    TABLE.iter().find(|api| api.key.0 == header.api_key).filter(|api| api.versions.contains(header.api_version))
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::ApiKey;
+
+    use super::*;
+    use security::listeners::audience::ListenerAudience;
+
+    /// Returns the keys of the APIs below `ApiKey::OWN_FROM` that a listener serves.
+    fn served(audience: ListenerAudience) -> Vec<i16> {
+        let keys = TABLE.iter().filter(|api| api.is_for(audience)).map(|api| api.key.0);
+        keys.filter(|key| *key < ApiKey::OWN_FROM).collect()
+    }
+
+    /// The messages of Apache Kafka 4.3.1 name the listeners that serve each API, in the field `listeners` of their definitions.
+    #[test]
+    fn each_listener_serves_what_apache_kafka_serves_there() {
+        const BOTH: &[i16] = &[
+            1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 55, 57, 60, 64,
+            80, 81,
+        ];
+        const ONLY_CONTROLLERS: &[i16] = &[56, 58, 59, 62, 63, 67, 70, 73, 82];
+        for api in TABLE.iter().filter(|api| api.key.0 < ApiKey::OWN_FROM) {
+            let key = api.key.0;
+            let expected = (!ONLY_CONTROLLERS.contains(&key), BOTH.contains(&key) || ONLY_CONTROLLERS.contains(&key));
+            assert_eq!(
+                (api.is_for(ListenerAudience::Clients), api.is_for(ListenerAudience::Controllers)),
+                expected,
+                "{}",
+                api.key
+            );
+        }
+        assert_eq!(
+            served(ListenerAudience::Everyone).len(),
+            TABLE.iter().filter(|api| api.key.0 < ApiKey::OWN_FROM).count()
+        );
+    }
+}

@@ -1,0 +1,369 @@
+//! Serves one turn of a connection: all complete requests of one read, in order.
+//!
+//! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before the next
+//! request of another API, which must see the records. When their responses have to wait, the turn ends there, and the next
+//! turn takes the rest.
+
+use std::cell::{Cell, RefCell};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use access::Principal;
+use metrics::requests;
+use net::{CloseReason, ConnectionLimits, Frames, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
+use partitions::view::View;
+use record::Timestamp;
+use security::authentication::{LoginGate, LoginState};
+use security::authorization::ClientAuthorization;
+use security::listeners::audience::ListenerAudience;
+use security::quotas::ClientLimits;
+use wire::messages::describe_cluster::DescribeClusterRequest;
+use wire::messages::node_state::NodeStateRequest;
+use wire::{Api as _, ApiKey, Reader, RequestHeader};
+
+use crate::call::{Api, Call, CallAuthorization, Connection, Handled, Handler};
+use crate::handlers::clients::api_versions;
+use crate::handlers::records::fetch;
+use crate::handlers::records::produce::{BatchContext, ProduceTurn};
+use crate::node::Node;
+use crate::refused_request::{invalid_body, invalid_header, not_served};
+use crate::{cluster_authorization, login, table};
+
+/// The node as the network layer uses it: a service that handles the requests of each connection, one read at a time.
+pub struct RequestService(pub Arc<Node>);
+
+impl Service for RequestService {
+    type Session = Connection;
+
+    fn connection_limits(&self) -> Arc<ConnectionLimits> {
+        self.0.clients.connection_limits.of(&self.0.config, self.0.view().image())
+    }
+
+    fn excess_connection(&self, address: IpAddr) -> Option<Duration> {
+        self.0.security.quotas.excess_connection(self.0.view().image().quotas(), address)
+    }
+
+    fn connect(&self, Peer { address, listener, certified_user }: Peer) -> Connection {
+        self.0.metrics.install();
+        // At a listener with SASL, only the login counts.
+        let (user, login) = match (self.0.security.authentication.at(listener), certified_user) {
+            (Some(_), _) => (None, LoginState::Expected),
+            (None, Ok(user)) => (user, LoginState::Unneeded),
+            (None, Err(error)) => (None, LoginState::Refused(error.to_string())),
+        };
+        let connection = Connection {
+            listener,
+            peer: address,
+            host: java_host(address.ip()),
+            principal: RefCell::new(user.map_or_else(Principal::anonymous, |user| Principal::user(&user))),
+            login: RefCell::new(login),
+            is_delegated: Cell::new(false),
+            has_early_login: false,
+            software: RefCell::default(),
+            limits: RefCell::default(),
+        };
+        login::note_certificate(&self.0, &connection);
+        connection
+    }
+
+    fn handshake_failed(&self, address: SocketAddr, listener: usize, reason: &str) {
+        login::note_handshake(&self.0, address.ip(), listener, reason);
+    }
+
+    fn is_trusted(&self, connection: &Connection) -> bool {
+        connection.login.borrow().is_trusted()
+    }
+
+    fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+        requests::turn_began();
+        let now = Timestamp(self.0.clock.now_ms());
+        let view = self.0.view();
+        let (produce, limits) = (ProduceTurn::default(), RefCell::default());
+        let has_early_login = connection.has_early_login;
+        let mut turn = TurnState { node: &self.0, view: &view, connection, now, produce, limits, has_early_login };
+        let result = turn.serve(frames, outbox).unwrap_or_else(|reason| {
+            requests::refused();
+            TurnResult::Close(reason)
+        });
+        if let Some(limits) = turn.limits.take() {
+            let pause = limits.was_busy(requests::arrival());
+            // After a request that waits, the client pauses when it gets the response.
+            if !matches!(result, TurnResult::Parked(_)) {
+                requests::throttled(outbox.pause_client(pause));
+            }
+        }
+        connection.has_early_login = turn.has_early_login;
+        result
+    }
+}
+
+/// Returns an IP address as Java's `InetAddress.toString` writes it without a host name: a slash, then the address. IPv6
+/// addresses have all eight groups.
+fn java_host(ip: IpAddr) -> Box<str> {
+    match ip.to_canonical() {
+        IpAddr::V4(ip) => format!("/{ip}").into(),
+        IpAddr::V6(ip) => {
+            let segments = ip.segments().map(|segment| format!("{segment:x}"));
+            format!("/{}", segments.join(":")).into()
+        }
+    }
+}
+
+struct TurnState<'t, 'f> {
+    node: &'t Arc<Node>,
+    view: &'t Arc<View>,
+    connection: &'t Connection,
+    now: Timestamp,
+    produce: ProduceTurn<'f>,
+    /// The limits of the client that has sent the latest request of the turn which quotas limit; `None` without limits.
+    limits: RefCell<Option<Arc<ClientLimits>>>,
+    /// The value that [`Connection::has_early_login`] gets after the turn.
+    has_early_login: bool,
+}
+
+/// The length of the size field before each request, in bytes.
+const SIZE_FIELD_LEN: usize = 4;
+
+/// A request with its header decoded: either a Produce request, which was put aside to be appended together with others, or
+/// another one.
+enum DecodedRequest<'f> {
+    /// A Produce request. It is in [`TurnState::produce`] now, to be appended together with others.
+    Gathered,
+    /// A request of another API than Produce, with its body not decoded yet.
+    Other(RequestHeader<'f>, Reader<'f>),
+}
+
+impl<'f> TurnState<'_, 'f> {
+    fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<TurnResult, CloseReason> {
+        while let Some(frame) = frames.peek() {
+            let admission = login::admit(self.connection, frame)?;
+            if !self.node.partitions.logs_open.is_open() {
+                if !self.is_early(frame) {
+                    // The request stays in `frames` until the logs are open.
+                    return Ok(TurnResult::Parked(self.until_logs_open()));
+                }
+                self.has_early_login |= self.logs_in_as_node(frame);
+            } else if self.has_early_login {
+                self.check_early_login(frame)?;
+            }
+            if let Some(wait) = login::until_keys(self.node, self.connection, frame) {
+                // The request stays in `frames` until then.
+                return Ok(TurnResult::Parked(wait));
+            }
+            if admission == LoginGate::Message {
+                frames.next();
+                match login::take_message(self.node, self.connection, self.view, frame, outbox) {
+                    Handled::Done => continue,
+                    Handled::Later(wait) => return Ok(TurnResult::Parked(wait)),
+                }
+            }
+            let request = self.decode(frame);
+            if let Ok(DecodedRequest::Gathered) = request {
+                frames.next();
+                continue;
+            }
+            // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this request
+            // stays in `frames` for the next turn.
+            if let Some(wait) = self.produce.flush(self.node, outbox)? {
+                return Ok(TurnResult::Parked(wait));
+            }
+            frames.next();
+            let DecodedRequest::Other(header, body) = request? else {
+                unreachable!("gathered requests end the iteration above")
+            };
+            requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+            match self.handle(frame, &header, body, outbox)? {
+                Handled::Done => {}
+                Handled::Later(wait) => return Ok(TurnResult::Parked(wait)),
+            }
+        }
+        Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Done, TurnResult::Parked))
+    }
+
+    /// Decodes the header of a request. Adds a Produce request to those that are appended together.
+    fn decode(&mut self, frame: &'f [u8]) -> Result<DecodedRequest<'f>, CloseReason> {
+        let (header, body) = wire::decode_request_header(frame).map_err(|error| invalid_header(frame, &error))?;
+        if let Some(Handler::PerTurn) = self.find(&header).map(|api| api.handler) {
+            requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+            let has_right_headers = self.connection.software.borrow().has_right_headers;
+            let (view, now, Connection { listener, principal, peer, .. }) = (self.view, self.now, self.connection);
+            let rights = ClientAuthorization::new(
+                view.authorizer(),
+                self.node.security.audit.as_ref(),
+                &principal.borrow(),
+                peer.ip(),
+                ApiKey::PRODUCE,
+            );
+            let limits = self.connection.limits(self.node, view, header.client_id);
+            limits.iter().for_each(|limits| limits.produced(SIZE_FIELD_LEN + frame.len()));
+            self.charge(limits.clone());
+            let context =
+                BatchContext { node: self.node, view, listener: *listener, now, has_right_headers, rights, limits };
+            let added = self.produce.add(&context, &header, body);
+            return added.map(|()| DecodedRequest::Gathered).map_err(|error| invalid_body(&header, &error));
+        }
+        Ok(DecodedRequest::Other(header, body))
+    }
+
+    fn handle(
+        &self,
+        frame: &[u8],
+        header: &RequestHeader<'f>,
+        body: Reader<'f>,
+        outbox: &mut Outbox,
+    ) -> Result<Handled, CloseReason> {
+        let api = self.find(header);
+        // NodeState itself responds with the reason, for the operator of the other node.
+        if api.is_some_and(|api| api.is_for_nodes && api.key != NodeStateRequest::API_KEY) {
+            let Connection { listener, peer, .. } = self.connection;
+            self.node.cluster.peer_admission.check(*listener, peer.ip(), self.view.image())?;
+        }
+        let client_id = header.client_id.unwrap_or_default().to_str();
+        let call = Call {
+            node: self.node,
+            view: self.view,
+            connection: self.connection,
+            header,
+            client_id: &client_id,
+            apis: table::TABLE,
+            is_forwarded: false,
+            // Until the login has ended, nobody knows whose quotas apply.
+            is_exempt: Cell::new(is_login(ApiKey(header.api_key)) || !self.connection.login.borrow().is_trusted()),
+            rights: CallAuthorization::default(),
+        };
+        if api.is_some_and(Api::is_sent_by_nodes) {
+            call.exempt_node();
+        }
+        let handled = self.answer(&call, api, frame, body, outbox);
+        self.charge(call.limits());
+        handled
+    }
+
+    fn answer(
+        &self,
+        call: &Call<'_>,
+        api: Option<&Api>,
+        frame: &[u8],
+        body: Reader<'f>,
+        outbox: &mut Outbox,
+    ) -> Result<Handled, CloseReason> {
+        let header = call.header;
+        if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.borrow().is_active {
+            return Ok(forward(call, frame));
+        }
+        match api.map(|api| api.handler) {
+            Some(Handler::PerRequest(handle)) => {
+                if cluster_authorization::refuses(call, outbox) {
+                    return Ok(Handled::Done);
+                }
+                handle(call, body, outbox).map_err(|error| invalid_body(header, &error))
+            }
+            _ if header.api_key == ApiKey::API_VERSIONS.0 => {
+                api_versions::reject_version(table::TABLE, header, outbox);
+                Ok(Handled::Done)
+            }
+            _ => Err(not_served(header, self.audience())),
+        }
+    }
+}
+
+impl TurnState<'_, '_> {
+    /// Has the client with these `limits` pay for the time of the turn; `None` changes nothing.
+    fn charge(&self, limits: Option<Arc<ClientLimits>>) {
+        if limits.is_some() {
+            *self.limits.borrow_mut() = limits;
+        }
+    }
+
+    fn audience(&self) -> ListenerAudience {
+        self.node.cluster.peer_admission.audience(self.connection.listener)
+    }
+
+    /// Returns the API of a request; `None` if the listener doesn't serve it.
+    fn find(&self, header: &RequestHeader<'_>) -> Option<&'static Api> {
+        table::find(header).filter(|api| api.is_for(self.audience()))
+    }
+
+    /// Returns whether a request is served before the logs of the node are open.
+    fn is_early(&self, frame: &[u8]) -> bool {
+        let of_login = login::is_early(self.node, self.connection, frame);
+        of_login.unwrap_or_else(|| is_served_early(frame))
+    }
+
+    /// Returns whether a request that is served before the logs are open is the login of a client that calls itself a node.
+    fn logs_in_as_node(&self, frame: &[u8]) -> bool {
+        let header = wire::decode_request_header(frame);
+        self.audience() != ListenerAudience::Controllers
+            && header.is_ok_and(|(header, _)| header.api_key == ApiKey::SASL_AUTHENTICATE.0)
+    }
+
+    /// Refuses the requests of clients on a connection whose login was checked with the users of this node's last run. The user may have
+    /// been removed since. The password of this node's own user is in its settings, and can't be outdated.
+    #[cold]
+    fn check_early_login(&self, frame: &[u8]) -> Result<(), CloseReason> {
+        let is_logged_in = self.connection.login.borrow().is_trusted();
+        match is_logged_in && self.connection.is_other_user(self.node) && !is_served_early(frame) {
+            true => Err("the client logged in before this node knew the present users, and must connect again".into()),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns a wait that ends when the logs of this node are open. It belongs to no request.
+    fn until_logs_open(&self) -> PendingResponse {
+        let mut opened = self.node.partitions.logs_open.subscribe();
+        Box::pin(async move {
+            // Fails when the node stops, which also closes the connection.
+            let _ = opened.wait_for(|is_open| *is_open).await;
+            LateResponse::None
+        })
+    }
+}
+
+/// Forwards a request to the active controller, because this node doesn't have it.
+fn forward(call: &Call<'_>, frame: &[u8]) -> Handled {
+    let (node, request) = (Arc::clone(call.node), frame.to_vec());
+    let (client, responder, api) = (call.connection.forwarded(), call.responder(), ApiKey(call.header.api_key));
+    Handled::Later(Box::pin(async move {
+        match node.cluster.peers.forward(&request, &client).await {
+            Ok(response) => LateResponse::write(move |outbox| responder.pass_on(api, &response, outbox)),
+            Err(error) => LateResponse::Close(format!("no active controller took a request: {error}").into()),
+        }
+    }))
+}
+
+fn is_login(api: ApiKey) -> bool {
+    matches!(api, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE)
+}
+
+/// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that begins each
+/// connection.
+fn is_served_early(frame: &[u8]) -> bool {
+    let Ok((header, body)) = wire::decode_request_header(frame) else { return true };
+    // Operators ask why a node waits.
+    let wants_status = || {
+        let request = wire::decode_request::<DescribeClusterRequest>(body.clone(), header.api_version);
+        request.is_ok_and(|request| request.include_status)
+    };
+    header.api_key == ApiKey::API_VERSIONS.0
+        || header.api_key == ApiKey::DESCRIBE_CLUSTER.0 && table::find(&header).is_some() && wants_status()
+        || header.api_key == ApiKey::FETCH.0 && fetch::is_of_metadata_log(body, header.api_version)
+        || table::find(&header).is_some_and(|api| api.is_for_nodes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_have_the_form_of_java() {
+        for (ip, host) in [
+            ("127.0.0.1", "/127.0.0.1"),
+            ("::ffff:10.0.0.7", "/10.0.0.7"),
+            ("::1", "/0:0:0:0:0:0:0:1"),
+            ("fe80::ab:1", "/fe80:0:0:0:0:0:ab:1"),
+        ] {
+            assert_eq!(&*java_host(ip.parse().unwrap()), host);
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Represents a running node for the program that started it, which can read its addresses and stop it.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use api::node::Node;
+use cluster::control::ControllerThread;
+use cluster::membership::cluster_error::ClusterError;
+use coordinator_runtime::groups::CoordinatorsThread;
+use coordinator_runtime::transactions::TransactionsThread;
+use host::{DirLock, absolute};
+use metadata::Image;
+use net::http::HttpServer;
+use security::authentication::JwksThread;
+use security::encryption::{EncryptedListener, RenewalThread};
+use security::listeners::insecure::{self, ListenerProtection};
+use tokio::sync::watch;
+
+use crate::monitoring::MonitoredNode;
+use crate::threads::audit::AuditThreads;
+use crate::threads::hosting::HostingThread;
+use crate::threads::log_maintenance::LogThreads;
+
+/// The threads of the coordinators.
+pub struct CoordinatorThreads {
+    /// The threads of the group coordinators.
+    pub(crate) groups: CoordinatorsThread,
+    /// The threads of the transaction coordinators.
+    pub(crate) transactions: TransactionsThread,
+}
+
+/// A running node that serves clients until [`RunningNode::shutdown`].
+pub struct RunningNode {
+    pub(crate) server: net::Server,
+    pub(crate) tasks: LogThreads,
+    pub(crate) node: Arc<Node>,
+    pub(crate) controller: Option<ControllerThread>,
+    pub(crate) hosting: HostingThread,
+    pub(crate) coordinators: CoordinatorThreads,
+    pub(crate) addresses: Vec<SocketAddr>,
+    /// The encryption of each listener, in the order of `addresses`; `None` for an unencrypted one.
+    pub(crate) protected: Vec<Option<Arc<EncryptedListener>>>,
+    pub(crate) renewal: Option<RenewalThread>,
+    pub(crate) signers: Option<JwksThread>,
+    pub(crate) audit: AuditThreads,
+    /// The newest cluster metadata.
+    pub(crate) images: watch::Receiver<Arc<Image>>,
+    pub(crate) data_dirs: Vec<PathBuf>,
+    pub(crate) durability: String,
+    pub(crate) observed: Arc<MonitoredNode>,
+    pub(crate) endpoint: Option<HttpServer>,
+    pub(crate) _locks: Vec<DirLock>,
+}
+
+impl RunningNode {
+    /// Returns the log line with which the node reports that it is ready: version, addresses, data directories, and what an
+    /// acknowledgement guarantees. If a listener is encrypted or demands a login, each address is followed by its protection in brackets.
+    /// The end says that no listener has any, or that every user may do everything. Programs parse the line, so only its end may grow.
+    pub fn ready_line(&self) -> String {
+        let logins = &self.node.security.authentication.listeners;
+        let is_any_protected = self.protected.iter().any(Option::is_some) || logins.iter().any(Option::is_some);
+        let address = |(at, address): (usize, &SocketAddr)| {
+            let encryption = self.protected[at].as_ref().map_or("unencrypted".to_owned(), ToString::to_string);
+            match &logins[at] {
+                Some(login) => format!("{address} ({encryption}, login by {})", login.names().join(" or ")),
+                None if is_any_protected => format!("{address} ({encryption})"),
+                None => address.to_string(),
+            }
+        };
+        let addresses: Vec<_> = self.addresses.iter().enumerate().map(address).collect();
+        // Absolute paths, because somebody who reads the log later doesn't know the working directory.
+        let data_dirs: Vec<_> = self.data_dirs.iter().map(|dir| absolute(dir)).collect();
+        let guards = ListenerProtection::all(&self.node.config, &self.addresses, &self.protected);
+        let access = match insecure::unlimited_users(&guards, &self.node.config.authorization) {
+            _ if !is_any_protected => ", access: no encryption, no login",
+            Some(_) => ", access: every user may do everything",
+            None => "",
+        };
+        format!(
+            "ottla {} ready on {}, data in {}, durability: {}{access}",
+            env!("CARGO_PKG_VERSION"),
+            addresses.join(", "),
+            data_dirs.join(","),
+            self.durability,
+        )
+    }
+
+    /// Returns the addresses on which the node accepts clients, in the order of the config `listeners`.
+    pub fn addresses(&self) -> &[SocketAddr] {
+        &self.addresses
+    }
+
+    /// Returns the address at which the node serves metrics and health checks over HTTP; `None` when the operator set none.
+    pub fn metrics_address(&self) -> Option<SocketAddr> {
+        self.endpoint.as_ref().map(HttpServer::local_addr)
+    }
+
+    /// Waits until the node can't serve in its cluster any longer, and returns the reason. The caller must then stop the node.
+    pub async fn cluster_error(&self) -> ClusterError {
+        self.node.cluster.peers.cluster_error(&self.node.config.authorization, self.images.clone()).await
+    }
+
+    /// Stops the node cleanly: reads no more requests, sends the responses under way, then closes the logs and records the clean
+    /// shutdown.
+    pub fn shutdown(self) {
+        self.observed.stopping.store(true, Ordering::Relaxed);
+        // Other nodes take over what this one leads while it still serves.
+        let cluster = &self.node.config.cluster;
+        self.node.cluster.peers.leave(cluster.has_controlled_shutdown && cluster.roles.broker);
+        // Early, so that requests that wait for their group get a response before their connections close.
+        self.coordinators.groups.stop();
+        self.coordinators.transactions.stop();
+        self.server.shutdown();
+        self.renewal.into_iter().for_each(RenewalThread::stop);
+        self.signers.into_iter().for_each(JwksThread::stop);
+        self.audit.stop();
+        self.node.partitions.replica_fetchers.stop();
+        self.tasks.stop();
+        self.node.cluster.log_dir_moves.stop();
+        // Work that requests have begun ends before the logs are closed. It also owns the node, which must be dropped by this
+        // thread.
+        self.node.pools.blocking_work.stop();
+        self.node.pools.disk_lookups.stop();
+        self.node.cluster.peers.stop();
+        self.controller.into_iter().for_each(ControllerThread::stop);
+        self.hosting.stop();
+        // Last, so that health checks report a stopping node until the end.
+        drop(self.endpoint);
+    }
+}
+
+#[cfg(test)]
+mod tests;

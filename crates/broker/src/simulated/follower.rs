@@ -1,0 +1,141 @@
+//! The follower's side of a simulated broker: copies partitions from their leaders, as `followers/leader.rs` does.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use partitions::replica_fetcher::{
+    FetchSizes, FetchStates, FollowedPartition, FollowerAppender, FollowerSession, NextStep, fetch_request,
+};
+use record::BrokerId;
+use wire::messages::fetch::{FetchRequest, FetchResponse};
+use wire::{Api, decode_body, decode_response_header};
+
+use super::leader::{LeaderAnswer, VERSION};
+
+/// The leaders from which a broker copies partitions.
+#[derive(Default)]
+pub struct Leaders(BTreeMap<BrokerId, Leader>);
+
+/// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a lane of their own.
+struct Leader {
+    main: FetchLoop,
+    newcomers: FetchLoop,
+    inbox: Vec<FollowedPartition>,
+}
+
+/// A stream of fetches, of which one is under way at a time.
+struct FetchLoop {
+    work: FetchStates,
+    /// The number and the time of the fetch that is under way.
+    call: Option<(u64, Duration)>,
+    /// The end of the pause after a failure.
+    paused_until: Duration,
+}
+
+/// The time after which a fetch without a response counts as lost.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The pause after a fetch has failed.
+const PAUSE: Duration = Duration::from_millis(50);
+/// The limits on the response to a fetch.
+const SIZES: FetchSizes = FetchSizes { min: 1, max: 2_000, partition_max: 700 };
+
+impl Default for Leader {
+    fn default() -> Leader {
+        Leader {
+            main: FetchLoop::new(FollowerSession::NEW),
+            newcomers: FetchLoop::new(FollowerSession::NONE),
+            inbox: Vec::new(),
+        }
+    }
+}
+
+impl FetchLoop {
+    fn new(session: FollowerSession) -> FetchLoop {
+        FetchLoop { work: FetchStates::new(session), call: None, paused_until: Duration::ZERO }
+    }
+
+    /// Returns the next fetch, if it may leave at `now`.
+    fn next(
+        &mut self,
+        copier: &FollowerAppender,
+        follower: (BrokerId, i64),
+        number: u64,
+    ) -> Option<FetchRequest<'static>> {
+        let now = copier.clock().monotonic();
+        if self.call.is_some() || now < self.paused_until {
+            return None;
+        }
+        self.work.registered(follower.1);
+        let NextStep::Fetch(fetch) = self.work.next(copier, now) else { return None };
+        self.call = Some((number, now));
+        Some(fetch_request(&fetch, follower, SIZES))
+    }
+
+    fn fail(&mut self, now: Duration) {
+        self.call = None;
+        self.work.failed();
+        self.paused_until = now + PAUSE;
+    }
+}
+
+impl Leaders {
+    /// Copies a partition from its leader, from the next fetch on.
+    pub(super) fn follow(&mut self, followed: FollowedPartition) {
+        self.0.entry(followed.leader).or_default().inbox.push(followed);
+    }
+
+    /// Returns the fetches that are due, with their leaders and numbers. `broker_epoch` is that of the broker which copies, and
+    /// `new_number` returns the number of a request.
+    pub(super) fn next_fetches(
+        &mut self,
+        copier: &FollowerAppender,
+        broker_epoch: i64,
+        mut new_number: impl FnMut() -> u64,
+    ) -> Vec<(BrokerId, u64, FetchRequest<'static>)> {
+        let now = copier.clock().monotonic();
+        let mut fetches = Vec::new();
+        for (id, leader) in &mut self.0 {
+            for lane in [&mut leader.main, &mut leader.newcomers] {
+                if lane.call.is_some_and(|(_, sent_at)| now >= sent_at + PATIENCE) {
+                    lane.fail(now);
+                }
+            }
+            let lane = match leader.main.call {
+                Some(_) => &mut leader.newcomers,
+                None => {
+                    // A fetch of newcomers that is under way is given up.
+                    leader.newcomers.call = None;
+                    leader.main.work.add(leader.newcomers.work.take());
+                    &mut leader.main
+                }
+            };
+            if lane.call.is_none() {
+                lane.work.add(leader.inbox.drain(..));
+            }
+            let number = new_number();
+            let request = lane.next(copier, (copier.this, broker_epoch), number);
+            fetches.extend(request.map(|request| (*id, number, request)));
+        }
+        fetches
+    }
+
+    /// Applies the response to a fetch. One that is no longer awaited changes nothing.
+    pub(super) fn fetched(&mut self, copier: &FollowerAppender, number: u64, answer: &LeaderAnswer) {
+        let now = copier.clock().monotonic();
+        let mut lanes = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.newcomers]);
+        let is_awaited = |lane: &&mut FetchLoop| lane.call.is_some_and(|(awaited, _)| awaited == number);
+        let Some(lane) = lanes.find(is_awaited) else { return };
+        lane.call = None;
+        let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);
+        let response: FetchResponse<'_> =
+            body.and_then(|(_, body)| decode_body(body, VERSION)).expect("simulated leaders send valid responses");
+        let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut lane.work, &response, copier) else {
+            return lane.fail(now);
+        };
+        for followed in out_of_range {
+            let Some((start, end)) = answer.ranges.get(&followed.key) else { continue };
+            let outcome = copier.realign(&followed, *start, *end);
+            lane.work.note(followed.key, outcome, copier, now);
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! The place of a simulated node that has metadata of its own, found as `start/rejoining.rs` finds it.
+
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use cluster::membership::{outdated_marker, roster_request};
+use controller::MetadataLog;
+use host::Disk;
+use net::outgoing::Address;
+use quorum::Roster;
+use record::Uuid;
+
+use crate::start::discovery::rejoin_decision::{RejoinStep, decide};
+use crate::start::meta_properties::METADATA;
+
+/// The name of the only listener of simulated nodes.
+const LISTENER: &str = "PLAINTEXT";
+/// The longest time that a sole voter waits for the nodes that it is told of.
+const PATIENCE_OF_SOLE_VOTER: Duration = Duration::from_secs(5);
+
+/// The facts about a node from its start. Simulated addresses differ in their ports, which stand for them here.
+#[derive(Clone)]
+pub struct Origin {
+    pub(super) disk: Disk,
+    /// The directory for the metadata.
+    pub(super) dir: PathBuf,
+    /// The `directory.id` of the directory for the metadata.
+    pub directory: Uuid,
+    /// The ports of the other nodes that the settings name.
+    pub named: Vec<u16>,
+}
+
+/// The place of a starting node that has metadata of its own.
+#[derive(Debug)]
+pub enum Place {
+    /// The node continues as the member that it was.
+    Same,
+    /// The node joins as a new member, through the nodes with these ports.
+    New(Vec<u16>),
+    /// The node asks again after a short time.
+    Unknown,
+    /// The node's directory is a copy of that of the node with this port.
+    Taken(u16),
+}
+
+impl Origin {
+    /// Tells the next start that the node with the roster `own` is outdated, and where its cluster is.
+    ///
+    /// # Errors
+    /// The disk has failed.
+    pub fn remember(&self, own: &Roster, theirs: &Roster) -> io::Result<()> {
+        let ports = theirs.own.endpoints.iter().map(|endpoint| endpoint.port).chain(worth_asking(own, theirs));
+        outdated_marker::write(&self.disk, &self.dir, own.own.directory, &ports.map(address).collect::<Vec<_>>())
+    }
+
+    /// Returns the ports of the cluster if an earlier process has found the node outdated.
+    pub(super) fn way_back(&self, own: &Roster) -> io::Result<Option<Vec<u16>>> {
+        Ok(outdated_marker::read(&self.disk, &self.dir, own.own.directory)?.map(|addresses| ports(&addresses)))
+    }
+
+    /// Returns the place of the node with the roster `own`, which has asked for the time `waited`.
+    pub(super) fn find_place(&self, own: &Roster, answers: &[(u16, Roster)], waited: Duration) -> io::Result<Place> {
+        let answers: Vec<_> = answers.iter().map(|(port, theirs)| (address(*port), theirs.clone())).collect();
+        let was_outdated = self.way_back(own)?.is_some();
+        let step = decide(own, &answers, was_outdated);
+        if !was_outdated && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
+            let cluster: Vec<Address> = answers.iter().map(|(address, _)| address.clone()).collect();
+            outdated_marker::write(&self.disk, &self.dir, own.own.directory, &cluster)?;
+        }
+        let is_alone = own.votes_alone() && own.learners.is_empty() && !own.is_renewed();
+        let may_be_backup = is_alone && answers.is_empty() && !self.named.is_empty();
+        Ok(match step {
+            RejoinStep::Continue if may_be_backup && waited < PATIENCE_OF_SOLE_VOTER => Place::Unknown,
+            RejoinStep::Continue => outdated_marker::remove(&self.disk, &self.dir).map(|()| Place::Same)?,
+            RejoinStep::Refuse(twin) => Place::Taken(twin.port),
+            RejoinStep::Wait => Place::Unknown,
+            RejoinStep::JoinAgain(through) => Place::New(ports(&through)),
+        })
+    }
+
+    /// Sets the metadata of the node with the roster `own` aside, after the cluster has taken it with the new `directory`.
+    pub(super) fn begin_anew(&self, own: &Roster, directory: Uuid) -> io::Result<()> {
+        MetadataLog::set_aside(&self.disk, &self.dir)?;
+        quorum::begin_anew(&self.disk, &self.dir.join(METADATA), own.own.node, directory).map_err(io::Error::other)?;
+        outdated_marker::remove(&self.disk, &self.dir)
+    }
+}
+
+/// Returns the ports that the node with the roster `own` has to ask, by the roster `known`.
+pub fn worth_asking(own: &Roster, known: &Roster) -> Vec<u16> {
+    ports(&roster_request::worth_asking(own, known, LISTENER))
+}
+
+fn address(port: u16) -> Address {
+    Address { host: "node".to_owned(), port }
+}
+
+fn ports(addresses: &[Address]) -> Vec<u16> {
+    addresses.iter().map(|address| address.port).collect()
+}

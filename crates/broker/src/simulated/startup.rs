@@ -1,0 +1,259 @@
+//! The start of a simulated node: its settings, its data directory and its controller are opened as `start.rs` opens them.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use api::handlers::quorum::voter_changes;
+use api::node::random_id;
+use cluster::membership::join_decision::{Address, JoinError, JoiningNode, PROTOCOL_VERSIONS};
+use cluster::membership::own_addresses::endpoints_for_nodes;
+use cluster::membership::pending_nodes::PendingNodes;
+use config::{Config, NamedNode, Sources};
+use controller::Controller;
+use host::{Clock, Disk, Rng};
+use metadata::decide::RegisterBroker;
+use metadata::{Image, Voter, VoterEndpoint};
+use observer::Timing;
+use quorum::{Roster, Status};
+use record::{BrokerId, Uuid};
+
+use super::rejoin::{Origin, Place, worth_asking};
+use crate::start::bootstrap_decision::{self, BootstrapFacts, Membership, NodeState, SeedNode, Step};
+use crate::start::directories::Directories;
+use crate::start::discovery::cluster_search::ClusterPlacement;
+use crate::start::error::StartError;
+use crate::start::metadata_source::{self, MetadataSource};
+use crate::start::{meta_properties, registration, threads};
+
+/// A node that has its settings and its data directory, and looks for its cluster.
+pub struct StartingNode {
+    disk: Disk,
+    rng: Rng,
+    config: Config,
+    directories: Directories,
+    address: SocketAddr,
+    starting: BootstrapFacts,
+    origin: Origin,
+    /// The members of the quorum that the node has stored; `None` if it has none.
+    roster: Option<Roster>,
+    /// The ports of the cluster if an earlier process has found the node outdated.
+    way_back: Option<Vec<u16>>,
+    /// The `directory.id` in the data directory; `None` if the directory is empty.
+    stored_id: Option<Uuid>,
+    /// `true` if the node has founded a cluster, but was interrupted before it marked its directory.
+    has_founded: bool,
+}
+
+/// The parts of a node that has its place in a cluster.
+pub struct StartedNode {
+    /// The controller, which takes part in the quorum.
+    pub controller: Controller,
+    /// The registration of the node's broker.
+    pub registration: RegisterBroker,
+    /// The times of the broker's heartbeats.
+    pub timing: Timing,
+    /// The facts with which the node introduces itself to others.
+    pub origin: Origin,
+}
+
+/// The request of a node to join a cluster.
+#[derive(Clone, Debug)]
+pub struct JoinRequest {
+    cluster: Uuid,
+    id: Option<BrokerId>,
+    directories: Vec<Uuid>,
+    endpoint: VoterEndpoint,
+}
+
+/// The nodes that an active controller has taken into the cluster.
+#[derive(Default)]
+pub struct Admissions(PendingNodes);
+
+impl StartingNode {
+    /// Reads the settings and takes the data directory of a node that listens at `address`.
+    ///
+    /// # Errors
+    /// The settings are invalid, or the directory can't be used.
+    pub fn new(disk: Disk, sources: &Sources, address: SocketAddr, rng: Rng) -> Result<StartingNode, StartError> {
+        let config = Config::load(sources)?.config;
+        let directories = Directories::take(&disk, &config, false)?;
+        let dir = &config.metadata_dir;
+        let (stored, stored_id) = (meta_properties::membership(&disk, dir)?, meta_properties::stored_id(&disk, dir)?);
+        let has_begun = meta_properties::has_begun(&disk, dir)?;
+        let named = |node: &NamedNode| SeedNode {
+            address: node.address.to_string(),
+            id: node.id,
+            state: match node.address.to_string() == address.to_string() {
+                true => NodeState::Itself,
+                false => NodeState::Unreachable("not asked yet".to_owned()),
+            },
+        };
+        let starting = BootstrapFacts {
+            stored,
+            data_dir: dir.display().to_string(),
+            node_id: config.cluster.node_id,
+            directory: meta_properties::unused_id(&disk, dir)?.unwrap_or_else(|| random_id(&rng)),
+            roles: config.cluster.roles,
+            named: config.cluster.named.iter().map(named).collect(),
+        };
+        let has_founded = stored.is_none() && has_begun;
+        let others = config.cluster.named.iter().map(|node| node.address.port).filter(|port| *port != address.port());
+        let directory = stored_id.unwrap_or(starting.directory);
+        let origin = Origin { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
+        let endpoints = vec![own_endpoint(&config, address)];
+        let roster =
+            stored_id.and_then(|id| Roster::stored(&disk, &dir.join(meta_properties::METADATA), endpoints, id));
+        let way_back = roster.as_ref().and_then(|own| origin.way_back(own).ok()?);
+        Ok(StartingNode {
+            disk,
+            rng,
+            config,
+            directories,
+            address,
+            starting,
+            origin,
+            roster,
+            way_back,
+            stored_id,
+            has_founded,
+        })
+    }
+
+    /// Returns the id of the cluster that the data directory belongs to; `None` if the directory is empty.
+    pub fn cluster(&self) -> Option<Uuid> {
+        self.starting.stored.map(|stored| stored.cluster)
+    }
+
+    /// Returns whether the node waits only a moment for answers, because it decides nothing without other voters anyway.
+    pub fn is_in_a_hurry(&self) -> bool {
+        let is_ordinary = |own: &Roster| !own.votes_alone() && own.former_self().is_none() && self.way_back.is_none();
+        self.roster.as_ref().is_some_and(is_ordinary)
+    }
+
+    /// Returns the ports of the nodes that the settings and the files of this node name.
+    pub fn worth_asking(&self) -> Vec<u16> {
+        let stored = self.roster.iter().flat_map(|own| self.told_by(own));
+        self.origin.named.iter().chain(self.way_back.iter().flatten()).copied().chain(stored).collect()
+    }
+
+    /// Returns the ports of the nodes that this one has to ask, by the roster `known`.
+    pub fn told_by(&self, known: &Roster) -> Vec<u16> {
+        self.roster.as_ref().map(|own| worth_asking(own, known)).unwrap_or_default()
+    }
+
+    /// Stores the answer of the node with this port, if the settings name it.
+    pub fn note(&mut self, port: u16, state: NodeState) {
+        if let Some(at) = self.config.cluster.named.iter().position(|node| node.address.port == port) {
+            self.starting.named[at].state = state;
+        }
+    }
+
+    /// Returns the place of a node with a cluster, which has got these rosters from others and has asked for the time `waited`.
+    ///
+    /// # Errors
+    /// The disk has failed.
+    pub fn find_place(&mut self, answers: &[(u16, Roster)], waited: Duration) -> std::io::Result<Place> {
+        let Some(own) = &self.roster else { return Ok(Place::Same) };
+        self.starting.node_id = Some(own.own.node);
+        let place = self.origin.find_place(own, answers, waited)?;
+        self.way_back = self.origin.way_back(own)?;
+        Ok(place)
+    }
+
+    /// Returns the next step of the node.
+    ///
+    /// # Errors
+    /// The settings contradict the data directory or the named nodes.
+    pub fn decide(&self) -> Result<Step, StartError> {
+        if self.has_founded { Ok(Step::Found) } else { Ok(bootstrap_decision::decide(&self.starting)?) }
+    }
+
+    /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it expects to
+    /// found the cluster.
+    pub fn state(&self, founder: Option<Uuid>) -> NodeState {
+        NodeState::Empty { id: self.starting.own_id(), directory: self.starting.directory, founder }
+    }
+
+    /// Returns the request with which this node joins `cluster`.
+    pub fn join_request(&self, cluster: Uuid) -> JoinRequest {
+        JoinRequest {
+            cluster,
+            id: self.starting.own_id(),
+            directories: std::iter::once(self.starting.directory).chain(self.stored_id).collect(),
+            endpoint: own_endpoint(&self.config, self.address),
+        }
+    }
+
+    /// Takes note that the cluster has taken this node as a new member. Sets the metadata aside that the node has.
+    ///
+    /// # Errors
+    /// The disk has failed.
+    pub fn taken(&self) -> std::io::Result<()> {
+        self.roster.as_ref().map_or(Ok(()), |own| self.origin.begin_anew(own, self.starting.directory))
+    }
+
+    /// Opens the cluster metadata as the member `membership`, or as the founder of a new cluster without one.
+    ///
+    /// # Errors
+    /// The disk has failed, or the data belong to another node.
+    pub fn open(mut self, membership: Option<Membership>, clock: &Clock) -> Result<StartedNode, StartError> {
+        let own_id = membership.map(|member| member.node).or(self.starting.own_id());
+        let beginning = ClusterPlacement {
+            node: own_id.unwrap_or(self.config.node_id),
+            cluster: membership.map(|member| member.cluster),
+            directory: self.starting.directory,
+            controllers: Vec::new(),
+            names_others: self.starting.names_others(),
+            only_follows: false,
+            continues_kafka: false,
+        };
+        self.config.node_id = beginning.node;
+        let (config, addresses) = (&self.config, [self.address]);
+        let joined = metadata_source::open(
+            (&self.disk, config, &self.rng, clock),
+            &beginning,
+            &mut self.directories,
+            &addresses,
+        )?;
+        let MetadataSource::Controller { controller, .. } = joined.source else {
+            unreachable!("only nodes under Apache Kafka's controllers have none of their own")
+        };
+        let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
+        let origin = Origin { directory: self.directories.metadata_id(), ..self.origin };
+        Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
+    }
+}
+
+fn own_endpoint(config: &Config, address: SocketAddr) -> VoterEndpoint {
+    let own = endpoints_for_nodes(config, &[address]).remove(0);
+    VoterEndpoint { listener: own.listener, host: own.host, port: own.port }
+}
+
+impl Admissions {
+    /// Decides whether the cluster takes a node. Returns the member that the quorum must add.
+    ///
+    /// # Errors
+    /// The reason why the cluster doesn't take the node.
+    pub fn admit(
+        &self,
+        request: &JoinRequest,
+        (image, quorum): (&Image, &Status),
+        now: Duration,
+    ) -> Result<Voter, JoinError> {
+        let joining = JoiningNode {
+            cluster: Some(request.cluster),
+            id: request.id,
+            directories: &request.directories,
+            address: Address { host: &request.endpoint.host, port: request.endpoint.port },
+            is_on_this_machine: false,
+            has_tls: false,
+            members_use_tls: false,
+            demands_login: false,
+            members_log_in: false,
+            protocol_version: *PROTOCOL_VERSIONS.end(),
+        };
+        let node = self.0.admit(&joining, image, quorum, now)?;
+        let endpoints = vec![request.endpoint.clone()];
+        Ok(Voter { node, directory: request.directories[0], endpoints, kraft_versions: voter_changes::MAY_VOTE })
+    }
+}

@@ -1,0 +1,422 @@
+//! Decides how a starting node becomes a member of a cluster: it continues in the one that its data directory belongs to, joins
+//! an existing one, founds a new one, or waits for other nodes.
+//!
+//! The decision needs no I/O. The caller asks all nodes that the settings name for their state, calls [`decide`], and repeats both
+//! while the result is [`Step::Wait`].
+//!
+//! # Guarantee
+//! Nodes with empty directories that name each other found one cluster, never several. Each of them expects the node with the
+//! lowest id to found it, reports that expectation to the others, and founds only when all named nodes expect it. After
+//! [`Step::Found`], a node must report itself as the expected founder until it is a member. So two nodes can't both be agreed
+//! upon, even if their settings name different nodes or one of them restarts in between.
+
+use config::Roles;
+use record::{BrokerId, Uuid};
+
+/// The reason in [`NodeState::Unreachable`] of a node that did not answer in time.
+pub const NO_ANSWER: &str = "no answer";
+
+/// The facts about a starting node that decide how it becomes a member of a cluster.
+#[derive(Debug, Clone)]
+pub struct BootstrapFacts {
+    /// The cluster and the node id in the data directory; `None` while the directory is empty.
+    pub stored: Option<Membership>,
+    /// The path of the data directory, for error messages.
+    pub data_dir: String,
+    /// The id of this node, if the operator set it.
+    pub node_id: Option<BrokerId>,
+    /// The `directory.id` of the data directory, by which nodes recognize each other. An empty directory gets a random one.
+    pub directory: Uuid,
+    /// The roles that this node may take.
+    pub roles: Roles,
+    /// The nodes that the settings name, with their latest answers. This node may be among them.
+    pub named: Vec<SeedNode>,
+}
+
+/// The cluster of a data directory, and the id of the node that it belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Membership {
+    /// The id of the cluster.
+    pub cluster: Uuid,
+    /// The id of the node in its cluster.
+    pub node: BrokerId,
+}
+
+/// A node that the settings name.
+#[derive(Debug, Clone)]
+pub struct SeedNode {
+    /// The address in the settings, `HOST:PORT`.
+    pub address: String,
+    /// The id that `controller.quorum.voters` gives to the node; `None` for an address alone.
+    pub id: Option<BrokerId>,
+    /// The state of the node.
+    pub state: NodeState,
+}
+
+/// The state of a named node, as far as it is known.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NodeState {
+    /// The address is one of this node itself.
+    Itself,
+    /// The node did not answer. The text is the reason, such as `connection refused`.
+    Unreachable(String),
+    /// The node's data directory is empty, so the node waits as well.
+    Empty {
+        /// The id that the operator set for the node; `None` if there is none.
+        id: Option<BrokerId>,
+        /// The `directory.id` of the node.
+        directory: Uuid,
+        /// The `directory.id` of the node that this one expects to found the cluster; `None` while it hasn't reached all nodes that
+        /// it names.
+        founder: Option<Uuid>,
+    },
+    /// The node is a member of a cluster.
+    Member {
+        /// The id of the node's cluster.
+        cluster: Uuid,
+        /// `true` if the cluster gives an id to a node without one. Apache Kafka's controllers don't.
+        gives_ids: bool,
+    },
+}
+
+/// The next step of a starting node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    /// The node continues as the member that its data directory belongs to.
+    Continue(Membership),
+    /// The node founds a new cluster.
+    Found,
+    /// The node joins a cluster.
+    Join {
+        /// The id of the cluster.
+        cluster: Uuid,
+        /// The addresses of the named nodes that are members of the cluster. Each of them can take the node.
+        through: Vec<String>,
+    },
+    /// The node asks the named nodes again after a short time.
+    Wait {
+        /// A sentence for the operator, which says for which nodes this one waits.
+        reason: String,
+        /// The `directory.id` of the node that this one expects to found the cluster, which it reports to nodes that ask.
+        founder: Option<Uuid>,
+    },
+}
+
+/// The reason why a node must not start with its settings. The text says what to do.
+#[derive(Debug, thiserror::Error, PartialEq, Eq)]
+pub enum FoundingError {
+    /// The operator set another node id than that of the data directory.
+    #[error(
+        "{dir} has the data of node {stored}, but node.id={set}: remove node.id, or choose the directory of node {set} with --data"
+    )]
+    OtherNode {
+        /// The path of the data directory.
+        dir: String,
+        /// The node id in the data directory.
+        stored: BrokerId,
+        /// The node id that the operator set.
+        set: BrokerId,
+    },
+    /// A named node is a member of another cluster than the data directory.
+    #[error(
+        "{dir} belongs to the cluster {own}, but {address} to the cluster {other}. To continue in {own}, remove the address from \
+         --join or controller.quorum.bootstrap.servers; to join {other}, choose an empty directory with --data"
+    )]
+    OtherCluster {
+        /// The path of the data directory.
+        dir: String,
+        /// The id of the cluster in the data directory.
+        own: Uuid,
+        /// The address of the named node.
+        address: String,
+        /// The id of the named node's cluster.
+        other: Uuid,
+    },
+    /// The named nodes are members of different clusters.
+    #[error("{one} and {other} belong to different clusters: name only nodes of the cluster that this node is to join")]
+    TwoClusters {
+        /// The address of a node in one of the clusters.
+        one: String,
+        /// The address of a node in the other cluster.
+        other: String,
+    },
+    /// A named node has another id than `controller.quorum.voters` says.
+    #[error("{address} has node.id={set}, but controller.quorum.voters has {named}@{address}: correct one of them")]
+    OtherVoter {
+        /// The address of the named node.
+        address: String,
+        /// The node id that the operator set for the named node.
+        set: BrokerId,
+        /// The node id in `controller.quorum.voters`.
+        named: BrokerId,
+    },
+    /// Two nodes that are to found a cluster have the same id.
+    #[error("{one} and {other} both have node.id={id}: set another id for one of them, or remove node.id from both")]
+    SameId {
+        /// The name of the first node with this id: its address, or `this node`.
+        one: String,
+        /// The address of the second node with this id.
+        other: String,
+        /// The node id that both nodes have.
+        id: BrokerId,
+    },
+    /// The node only fetches the metadata, and the settings name no controller.
+    #[error(
+        "{dir} has the data of a broker whose controllers are other nodes: name them in controller.quorum.bootstrap.servers"
+    )]
+    NoController {
+        /// The path of the data directory.
+        dir: String,
+    },
+    /// Controllers of Apache Kafka decide in the cluster, and this node has metadata of its own.
+    #[error(
+        "{address} is a controller of Apache Kafka in the cluster of this node, and two kinds of controllers would decide differently: \
+         stop all of Kafka's controllers, the active one last"
+    )]
+    TwoDeciders {
+        /// The address of the controller.
+        address: String,
+    },
+    /// The node would continue metadata of Apache Kafka that another node has continued already.
+    #[error(
+        "{address} has continued the metadata of Apache Kafka's controllers already: start this node with an empty directory, and without \
+         --replace-kafka"
+    )]
+    Continued {
+        /// The address of the other node.
+        address: String,
+    },
+    /// The cluster's controllers are those of Apache Kafka, and the node is only a controller.
+    #[error(
+        "{address} is a controller of Apache Kafka, which shares its decisions only with others of its kind: set process.roles=broker"
+    )]
+    NeedsBroker {
+        /// The address of the controller.
+        address: String,
+    },
+    /// The cluster gives no ids, and the operator set none.
+    #[error(
+        "{address} is a controller of Apache Kafka, which gives no ids to new nodes: set node.id to one that no other node has"
+    )]
+    NeedsId {
+        /// The address of the controller.
+        address: String,
+    },
+}
+
+/// A node with an empty directory that could found the cluster.
+#[derive(Debug)]
+struct FounderCandidate {
+    /// The node's id; a node without one founds a cluster only with others of the kind.
+    id: Option<BrokerId>,
+    directory: Uuid,
+    name: String,
+}
+
+/// Returns the next step of a starting node.
+///
+/// # Errors
+/// The settings contradict the data directory or the named nodes, and waiting wouldn't help.
+pub fn decide(starting: &BootstrapFacts) -> Result<Step, FoundingError> {
+    let members = starting.members();
+    if let Some(stored) = starting.stored {
+        return starting.check_stored(stored, &members).map(|()| Step::Continue(stored));
+    }
+    let others: Vec<&SeedNode> = starting.named.iter().filter(|named| !starting.is_itself(named)).collect();
+    if others.is_empty() {
+        return Ok(Step::Found);
+    }
+    if let Some((first, cluster, gives_ids)) = members.first() {
+        if let Some((other, ..)) = members.iter().find(|(_, other, _)| other != cluster) {
+            return Err(FoundingError::TwoClusters { one: first.address.clone(), other: other.address.clone() });
+        }
+        if !gives_ids && !starting.roles.broker {
+            return Err(FoundingError::NeedsBroker { address: first.address.clone() });
+        }
+        if !gives_ids && starting.own_id().is_none() {
+            return Err(FoundingError::NeedsId { address: first.address.clone() });
+        }
+        let through = members.iter().map(|(named, ..)| named.address.clone()).collect();
+        return Ok(Step::Join { cluster: *cluster, through });
+    }
+    starting.check_ids(&others)?;
+    match unreachable(&others) {
+        Some(reason) => Ok(Step::Wait { reason, founder: None }),
+        None => Ok(starting.agree(&others)),
+    }
+}
+
+impl BootstrapFacts {
+    fn is_itself(&self, named: &SeedNode) -> bool {
+        match &named.state {
+            NodeState::Itself => true,
+            NodeState::Empty { directory, .. } => *directory == self.directory,
+            NodeState::Unreachable(_) | NodeState::Member { .. } => false,
+        }
+    }
+
+    /// Returns the named nodes that are members of a cluster, each with the id of its cluster, and `true` if the cluster gives ids.
+    fn members(&self) -> Vec<(&SeedNode, Uuid, bool)> {
+        let mut members = Vec::new();
+        for named in &self.named {
+            if let NodeState::Member { cluster, gives_ids } = named.state {
+                members.push((named, cluster, gives_ids));
+            }
+        }
+        members
+    }
+
+    fn check_stored(&self, stored: Membership, members: &[(&SeedNode, Uuid, bool)]) -> Result<(), FoundingError> {
+        let dir = self.data_dir.clone();
+        if let Some(set) = self.node_id.filter(|set| *set != stored.node) {
+            return Err(FoundingError::OtherNode { dir, stored: stored.node, set });
+        }
+        match members.iter().find(|(_, cluster, _)| *cluster != stored.cluster) {
+            Some((named, other, _)) => {
+                let address = named.address.clone();
+                Err(FoundingError::OtherCluster { dir, own: stored.cluster, address, other: *other })
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses ids that two empty nodes share, or that differ from those in `controller.quorum.voters`.
+    fn check_ids(&self, others: &[&SeedNode]) -> Result<(), FoundingError> {
+        let mut seen: Vec<(BrokerId, Uuid, &str)> =
+            self.node_id.iter().map(|id| (*id, self.directory, "this node")).collect();
+        for named in others {
+            let NodeState::Empty { id: Some(id), directory, .. } = &named.state else { continue };
+            let address = named.address.clone();
+            if let Some(voter) = named.id.filter(|voter| voter != id) {
+                return Err(FoundingError::OtherVoter { address, set: *id, named: voter });
+            }
+            if let Some((_, _, one)) = seen.iter().find(|(other, dir, _)| other == id && dir != directory) {
+                return Err(FoundingError::SameId { one: (*one).to_owned(), other: address, id: *id });
+            }
+            seen.push((*id, *directory, &named.address));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the settings name another node than this one.
+    pub fn names_others(&self) -> bool {
+        self.named.iter().any(|named| !self.is_itself(named))
+    }
+
+    /// Returns the address of a named node that listens but has not answered in time, so that its cluster is unknown.
+    pub fn silent(&self) -> Option<&str> {
+        let is_silent =
+            |named: &&SeedNode| matches!(&named.state, NodeState::Unreachable(reason) if reason == NO_ANSWER);
+        self.named.iter().find(is_silent).map(|named| &*named.address)
+    }
+
+    /// Returns whether a named node is a controller of Apache Kafka.
+    pub fn finds_kafka(&self) -> bool {
+        self.named.iter().any(|named| matches!(named.state, NodeState::Member { gives_ids: false, .. }))
+    }
+
+    /// Checks that no other controller decides apart from this node, which has metadata of its own. With `is_new`, it is about to continue
+    /// those of Apache Kafka's controllers.
+    pub fn check_deciders(&self, is_new: bool) -> Result<(), FoundingError> {
+        for (named, _, gives_ids) in self.members() {
+            let address = named.address.clone();
+            match gives_ids {
+                false => return Err(FoundingError::TwoDeciders { address }),
+                true if is_new => return Err(FoundingError::Continued { address }),
+                true => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the id that this node takes when it founds or joins a cluster: the one that the operator set, or that
+    /// `controller.quorum.voters` has for its address. `None` to get one from the cluster.
+    pub fn own_id(&self) -> Option<BrokerId> {
+        let voter = self.named.iter().filter(|named| self.is_itself(named)).find_map(|named| named.id);
+        self.node_id.or(voter)
+    }
+
+    /// Returns the next step when all named nodes are empty: the node that all of them expect to found the cluster does so.
+    fn agree(&self, others: &[&SeedNode]) -> Step {
+        let candidates = self.candidates(others);
+        let founder = candidates.iter().min_by_key(|node| (node.id.is_none(), node.id, node.directory));
+        let founder = founder.expect("all other named nodes are empty, and there is at least one");
+        let reason = match founder.directory == self.directory {
+            true if others.iter().all(|named| expectation(named) == Some(self.directory)) => return Step::Found,
+            true => self.disagreement(others),
+            false if others.iter().any(|named| expectation(named) == Some(self.directory)) => format!(
+                "waiting for {0} to found a cluster, but another node waits for this one: name the same nodes in the settings of all \
+                 of them, or start {0} without naming others",
+                founder.name
+            ),
+            false => format!("waiting for {} to found a cluster", founder.name),
+        };
+        Step::Wait { reason, founder: Some(founder.directory) }
+    }
+
+    /// Returns the nodes that could found a cluster: the named ones. This node is one of them only if a name leads to it.
+    fn candidates(&self, others: &[&SeedNode]) -> Vec<FounderCandidate> {
+        let other = |named: &&SeedNode| match &named.state {
+            NodeState::Empty { id, directory, .. } => {
+                Some(FounderCandidate { id: id.or(named.id), directory: *directory, name: named.address.clone() })
+            }
+            _ => None,
+        };
+        let is_named = self.roles.controller && self.named.iter().any(|named| self.is_itself(named));
+        let own = FounderCandidate { id: self.own_id(), directory: self.directory, name: "this node".to_owned() };
+        others.iter().filter_map(other).chain(is_named.then_some(own)).collect()
+    }
+
+    /// Returns a sentence that names the nodes that do not expect this one to found the cluster yet.
+    fn disagreement(&self, others: &[&SeedNode]) -> String {
+        let is_other = |founder| founder != self.directory;
+        match others.iter().find(|named| expectation(named).is_some_and(is_other)) {
+            Some(other) => format!(
+                "waiting for {}, which expects another node than this one to found the cluster: name the same nodes in the settings \
+                 of all of them",
+                other.address
+            ),
+            None => {
+                let late = others.iter().filter(|named| expectation(named).is_none());
+                let late = list(late.map(|named| named.address.clone()));
+                format!("waiting for {late} to reach all nodes that its settings name")
+            }
+        }
+    }
+}
+
+/// Returns the `directory.id` of the node that `named` expects to found the cluster; `None` if it expects none yet.
+fn expectation(named: &SeedNode) -> Option<Uuid> {
+    match &named.state {
+        NodeState::Empty { founder, .. } => *founder,
+        _ => None,
+    }
+}
+
+/// Returns a sentence that names the nodes that did not answer; `None` if all did.
+fn unreachable(others: &[&SeedNode]) -> Option<String> {
+    let reason = |named: &&SeedNode| match &named.state {
+        NodeState::Unreachable(reason) => Some(format!("{} ({reason})", named.address)),
+        _ => None,
+    };
+    let missing: Vec<String> = others.iter().filter_map(reason).collect();
+    (!missing.is_empty()).then(|| {
+        format!(
+            "waiting for {}: a node with an empty directory joins the cluster of the nodes that its settings name, and a new cluster \
+             begins only when all of them answer",
+            list(missing.into_iter())
+        )
+    })
+}
+
+/// Joins `items` to a list for a sentence, such as `a, b and c`.
+fn list(items: impl Iterator<Item = String>) -> String {
+    let mut items: Vec<String> = items.collect();
+    match (items.pop(), items.is_empty()) {
+        (Some(last), false) => format!("{} and {last}", items.join(", ")),
+        (last, _) => last.unwrap_or_default(),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,49 @@
+//! Decides whether a starting node with metadata of its own may act on them. The decision needs no I/O: the caller
+//! collects the rosters of the nodes that the settings name and that the node has stored
+//! ([`rejoining`](super::rejoin)).
+
+use net::outgoing::Address;
+use quorum::{Roster, Verdict};
+
+/// The next step of a starting node that has metadata of its own.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RejoinStep {
+    /// The node continues as the member that it was.
+    Continue,
+    /// The node sets its metadata aside and joins as a new member, through the nodes at these addresses.
+    JoinAgain(Vec<Address>),
+    /// The node is outdated, and its cluster has no active controller that could take it. It asks again after a short
+    /// time.
+    Wait,
+    /// The node's directory is a copy of that of the node at this address, which runs.
+    Refuse(Address),
+}
+
+/// Returns the next step of the node with the roster `own`. `answers` are the rosters of other nodes of its cluster.
+/// `was_outdated` says that an earlier process of the node has found it outdated.
+pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -> RejoinStep {
+    if let Some((address, _)) = answers.iter().find(|(_, theirs)| own.judge(theirs) == Verdict::Copy) {
+        return RejoinStep::Refuse(address.clone());
+    }
+    let confirms = |theirs: &Roster| theirs.member(own.id()).is_some() && own.judge(theirs) == Verdict::Current;
+    // Two leaders answer while one of them is deposed, or runs on an old backup.
+    let is_backed = answers.iter().any(|(_, theirs)| theirs.standing.is_active && confirms(theirs));
+    let objects = |theirs: &Roster| match own.judge(theirs) {
+        Verdict::Outdated => true,
+        Verdict::Forgotten => !is_backed,
+        Verdict::Current | Verdict::Displaced | Verdict::Copy => false,
+    };
+    let objecting: Vec<_> = answers.iter().filter(|(_, theirs)| objects(theirs)).collect();
+    let led = objecting.iter().filter(|(_, theirs)| theirs.standing.has_leader);
+    let through: Vec<Address> = led.map(|(address, _)| address.clone()).collect();
+    if !through.is_empty() {
+        RejoinStep::JoinAgain(through)
+    } else if !objecting.is_empty() || (was_outdated && !answers.iter().any(|(_, theirs)| confirms(theirs))) {
+        RejoinStep::Wait
+    } else {
+        RejoinStep::Continue
+    }
+}
+
+#[cfg(test)]
+mod tests;

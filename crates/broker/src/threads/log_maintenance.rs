@@ -1,0 +1,99 @@
+//! Starts and stops the threads that work on logs beside requests: periodic tasks, the log cleaner, and the scrubber.
+
+use std::io;
+use std::sync::mpsc::{Receiver, SyncSender};
+use std::sync::{Arc, Mutex};
+
+use api::node::Node;
+use partitions::broker_connections::BrokerRoute;
+use partitions::maintenance::cleaner::{Cleaner, CleanerThreads};
+use partitions::maintenance::periodic_tasks::{PeriodicTasks, SharedTask, TasksSignal, TasksThread};
+use partitions::maintenance::scrubber::{Scrubber, ScrubberThread};
+use partitions::maintenance::stop_signal::StopSignal;
+use partitions::replication_throttle::Throttle;
+use storage::LogDir;
+
+/// The running threads that work on logs beside requests.
+pub struct LogThreads {
+    tasks: Vec<TasksThread>,
+    cleaner: CleanerThreads,
+    scrubber: ScrubberThread,
+}
+
+impl LogThreads {
+    /// Starts the threads. `channels` has the two ends of the channel to the periodic tasks of each log directory. `route` is the way to
+    /// other brokers, which may have what a disk of this one has lost.
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start(
+        node: &Node,
+        channels: impl Iterator<Item = (SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
+        route: BrokerRoute,
+    ) -> io::Result<LogThreads> {
+        let (tasks, cleaner) = (tasks_threads(node, channels)?, cleaner_threads(node)?);
+        Ok(LogThreads { tasks, cleaner, scrubber: scrubber_thread(node, route)? })
+    }
+
+    /// Ends the threads. Must be called before the logs are closed.
+    pub fn stop(self) {
+        self.tasks.into_iter().for_each(TasksThread::stop);
+        self.cleaner.stop();
+        self.scrubber.stop();
+    }
+}
+
+/// Starts a thread for periodic tasks, such as retention, for each log directory.
+fn tasks_threads(
+    node: &Node,
+    channels: impl Iterator<Item = (SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
+) -> io::Result<Vec<TasksThread>> {
+    let open_offline = Arc::new(SharedTask::default());
+    let start = |(dir, (signals, received)): (&Arc<LogDir>, _)| {
+        let control = node.cluster.control.clone();
+        let tasks = PeriodicTasks {
+            dir: Arc::clone(dir),
+            open_offline: Arc::clone(&open_offline),
+            published: Arc::clone(&node.partitions.published),
+            trash: node.partitions.trash.clone(),
+            reopen_offline: Box::new(move || control.open_offline()),
+            clock: node.clock.clone(),
+            metrics: Arc::clone(&node.metrics),
+        };
+        TasksThread::start(tasks, &node.config.tasks, signals, received)
+    };
+    node.partitions.log_dirs.all().iter().zip(channels).map(start).collect()
+}
+
+/// Starts the threads that compact logs.
+fn cleaner_threads(node: &Node) -> io::Result<CleanerThreads> {
+    CleanerThreads::start(Cleaner {
+        settings: node.config.cleaner.clone(),
+        broker: node.config.broker_id(),
+        published: Arc::clone(&node.partitions.published),
+        clock: node.clock.clone(),
+        rng: node.rng.clone(),
+        metrics: Arc::clone(&node.metrics),
+        throttle: Throttle::default(),
+        stop: StopSignal::default(),
+        threads: Mutex::default(),
+    })
+}
+
+/// Starts the thread that checks old segments for damage.
+fn scrubber_thread(node: &Node, route: BrokerRoute) -> io::Result<ScrubberThread> {
+    ScrubberThread::start(Scrubber {
+        interval: node.config.scrub_interval,
+        cleaner: node.config.cleaner.clone(),
+        broker: node.config.broker_id(),
+        dirs: node.partitions.log_dirs.all().to_vec(),
+        published: Arc::clone(&node.partitions.published),
+        route,
+        clock: node.clock.clone(),
+        rng: node.rng.clone(),
+        metrics: Arc::clone(&node.metrics),
+        checks: Throttle::default(),
+        repairs: Throttle::default(),
+        stop: StopSignal::default(),
+    })
+}

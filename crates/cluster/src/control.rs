@@ -1,0 +1,229 @@
+//! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
+//!
+//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits ([`decisions`]). The thread
+//! `hosting` puts each new state of the metadata in force on this node, and only then answers ([`following`]). So a client that gets
+//! the reply to a CreateTopics request can use the topic at once.
+
+mod controller_inbox;
+mod controller_thread;
+mod error;
+mod hosting_inbox;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::mpsc::{self, SyncSender, TrySendError};
+
+use controller::{Answer, Heartbeat, HeartbeatReply, Probe, ProbeTarget, Request};
+use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
+use metadata::{Intent, Reply};
+use partitions::hosting::FinishedCopy;
+use record::BrokerId;
+use tokio::sync::{Semaphore, oneshot, watch};
+use wire::ErrorCode;
+
+use controller_inbox::ControllerOrder;
+pub use controller_inbox::DeliveryReport;
+pub use controller_thread::{ControllerDriver, ControllerThread, QuorumState};
+pub use error::ControlError;
+use error::ControllerReply;
+pub use hosting_inbox::{HostingInbox, HostingOrders, HostingReceiver};
+
+/// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends to the same
+/// threads.
+#[derive(Clone)]
+pub struct Control {
+    /// The way to this node's controller; `None` if the node has none.
+    decisions: Option<SyncSender<ControllerOrder>>,
+    /// The places for requests of clients among the orders. The other places are kept for nodes.
+    client_places: Arc<Semaphore>,
+    probe_targets: watch::Receiver<Vec<ProbeTarget>>,
+    hosting: HostingInbox,
+}
+
+impl Control {
+    /// Creates the handle of a node without a controller. Changes of the cluster metadata fail with [`ControlError::NotController`], as
+    /// on a node whose controller isn't the active one.
+    pub fn without_controller(hosting: HostingInbox) -> Control {
+        let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
+        Control { decisions: None, client_places, probe_targets, hosting }
+    }
+
+    /// Returns whether this node has a controller, active or not.
+    pub fn has_controller(&self) -> bool {
+        self.decisions.is_some()
+    }
+
+    /// Creates the topics in `wanted`. Returns one result for each topic.
+    pub async fn create_topics(
+        &self,
+        wanted: CreateTopics,
+    ) -> Result<Vec<metadata::decide::TopicCreation>, ControlError> {
+        match self.ask(Intent::CreateTopics(wanted)).await? {
+            Reply::CreateTopics(results) => Ok(results),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Adds partitions to the topics in `wanted`. Returns one result for each topic.
+    pub async fn create_partitions(
+        &self,
+        wanted: CreatePartitions,
+    ) -> Result<Vec<metadata::decide::PartitionCreation>, ControlError> {
+        match self.ask(Intent::CreatePartitions(wanted)).await? {
+            Reply::CreatePartitions(results) => Ok(results),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Deletes `topics`. Returns one result for each topic.
+    pub async fn delete_topics(
+        &self,
+        topics: DeleteTopics,
+    ) -> Result<Vec<metadata::decide::TopicDeletion>, ControlError> {
+        match self.ask(Intent::DeleteTopics(topics)).await? {
+            Reply::DeleteTopics(results) => Ok(results),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Changes the configs of the resources in `wanted`: topics, brokers, groups and others. Returns one result for each
+    /// resource.
+    pub async fn alter_configs(
+        &self,
+        wanted: AlterConfigs,
+    ) -> Result<Vec<metadata::decide::ConfigAlteration>, ControlError> {
+        match self.ask(Intent::AlterConfigs(wanted)).await? {
+            Reply::AlterConfigs(results) => Ok(results),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Elects leaders for the partitions in `wanted`. Returns one result for each partition.
+    pub async fn elect_leaders(
+        &self,
+        wanted: ElectLeaders,
+    ) -> Result<Vec<metadata::decide::ElectionOutcome>, ControlError> {
+        match self.ask(Intent::ElectLeaders(wanted)).await? {
+            Reply::ElectLeaders(results) => Ok(results),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Changes the levels of cluster features (KIP-584): all that the request names, or none after an error.
+    pub async fn update_features(&self, wanted: UpdateFeatures) -> Result<(), ControlError> {
+        match self.ask(Intent::UpdateFeatures(wanted)).await? {
+            Reply::UpdateFeatures => Ok(()),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Carries out the heartbeat of a broker, and returns the state that the broker has now.
+    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<HeartbeatReply, ControlError> {
+        let request = Request::Heartbeat(heartbeat);
+        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
+            Answer::Heartbeat(reply) => Ok(reply),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Changes the members of the quorum, and waits until the change is committed.
+    pub async fn change_members(&self, change: quorum::Change) -> Result<(), ControlError> {
+        let request = Request::Members(change);
+        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
+            Answer::Members => Ok(()),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Passes a message from the controller of another node to this node's controller. Drops the message if too many orders wait:
+    /// the sender repeats what is still needed.
+    pub fn receive(&self, message: quorum::Message) {
+        self.tell(ControllerOrder::Received(Box::new(message)));
+    }
+
+    /// Returns the nodes that this node's controller wants probed.
+    pub fn probe_targets(&self) -> watch::Receiver<Vec<ProbeTarget>> {
+        self.probe_targets.clone()
+    }
+
+    /// Passes the result of a probe of `node` to this node's controller.
+    pub fn probed(&self, node: BrokerId, probe: Probe) {
+        self.tell(ControllerOrder::Probed(node, probe));
+    }
+
+    /// Has this node's controller tell the others that it leads them, if it does, because one of them has just started.
+    pub fn greeted(&self) {
+        self.tell(ControllerOrder::Greeted);
+    }
+
+    /// Passes what another node knows of the quorum's members to this node's controller.
+    pub fn meet(&self, roster: quorum::Roster) {
+        self.tell(ControllerOrder::Met(Box::new(roster)));
+    }
+
+    /// Has this node's controller hand its leadership of the quorum to another node. Does not wait for the result.
+    pub fn resign(&self) {
+        self.tell(ControllerOrder::Resign);
+    }
+
+    /// Reports to this node's controller that a message to the controller of another node was not delivered, or that one with a
+    /// snapshot was.
+    pub fn report(&self, report: DeliveryReport) {
+        self.tell(ControllerOrder::Delivery(report));
+    }
+
+    /// Allocates a block of ids for idempotent producers to this node, and returns the block.
+    pub async fn allocate_producer_ids(&self) -> Result<Range<i64>, ErrorCode> {
+        let allocated = self.send(|answered| ControllerOrder::AllocateProducerIds { answered }).await;
+        match allocated.map_err(|error| error.code())? {
+            Answer::Change(Reply::AllocateProducerIds(block)) => {
+                Ok(block.first.0..block.first.0 + i64::from(block.len))
+            }
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Requests that the hosting thread tries again to open the partitions that are offline. Does not wait for the result.
+    pub fn open_offline(&self) {
+        self.hosting.add(|orders| orders.opens_offline = true);
+    }
+
+    /// Replaces the log of a partition by its copy in another log directory, and waits until that is done. When the node stops
+    /// meanwhile, the copy stays on disk, and the next start removes it.
+    pub(crate) fn replace_log(&self, finished: FinishedCopy) {
+        let (done, is_done) = mpsc::sync_channel(1);
+        self.hosting.add(|orders| orders.copies.push((Box::new(finished), done)));
+        // Fails when the thread has ended.
+        let _ = is_done.recv();
+    }
+
+    /// Has this node's controller carry out a change of the cluster metadata, and returns the reply.
+    pub async fn ask(&self, intent: Intent) -> Result<Reply, ControlError> {
+        let request = Request::Change(intent);
+        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
+            Answer::Change(reply) => Ok(reply),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Sends an order that has no answer. Drops the order if too many others wait.
+    fn tell(&self, order: ControllerOrder) {
+        if let Some(decisions) = &self.decisions {
+            let _ = decisions.try_send(order);
+        }
+    }
+
+    async fn send(&self, order: impl FnOnce(ControllerReply) -> ControllerOrder) -> Result<Answer, ControlError> {
+        let decisions = self.decisions.as_ref().ok_or(ControlError::NotController)?;
+        let (answered, answer) = oneshot::channel();
+        let order = order(answered);
+        let is_of_client = matches!(&order, ControllerOrder::Request { request, .. } if request.is_of_client());
+        let _place =
+            is_of_client.then(|| self.client_places.try_acquire()).transpose().map_err(|_| ControlError::Busy)?;
+        decisions.try_send(order).map_err(|error| match error {
+            TrySendError::Full(_) => ControlError::Busy,
+            TrySendError::Disconnected(_) => ControlError::Stopping,
+        })?;
+        answer.await.map_err(|_| ControlError::Stopping)?
+    }
+}

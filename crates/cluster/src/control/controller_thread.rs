@@ -1,0 +1,434 @@
+//! The thread `controller`: passes requests, messages of other controllers and the time to the node's controller, and carries out
+//! the effects.
+
+use std::collections::HashMap;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
+use std::thread::{self, JoinHandle};
+
+use controller::{Answer, Controller, Effects, Now, Probe, ProbeTarget, Request, Ticket};
+use host::Clock;
+use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
+use metadata::records::UserScramCredentialRecord;
+use metadata::{Broker, Intent, LogEnd, Reply, VoterEndpoint};
+use metrics::{Metrics, ThreadEndGuard};
+use partitions::hosting::LogsOpen;
+use partitions::log_dirs::LogDirs;
+use record::BrokerId;
+use security::authentication::ScramUser;
+use tokio::sync::{Semaphore, watch};
+
+use super::Control;
+use super::controller_inbox::{ControllerOrder, DeliveryReport};
+use super::error::{ControlError, ControllerReply};
+use super::hosting_inbox::HostingInbox;
+
+/// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and
+/// retry; no event loop blocks.
+const CLIENTS_MAX: usize = 1024;
+
+/// The largest number of orders that wait for the thread. Clients can't take all places.
+const QUEUED_MAX: usize = CLIENTS_MAX + 512;
+
+/// The state of the metadata quorum, as this node knows it.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct QuorumState {
+    /// The leader, the voters and the progress of the quorum.
+    pub status: quorum::Status,
+    /// `true` if this node has the active controller.
+    pub is_active: bool,
+    /// The end of the readable metadata log.
+    pub log_end: LogEnd,
+}
+
+impl QuorumState {
+    /// Returns whether this node decides alone, because nobody else votes.
+    pub fn is_alone(&self) -> bool {
+        self.is_active && self.status.voters.len() == 1
+    }
+
+    /// Returns an address at which other nodes reach the voter `node`, with the node's id; `None` if the quorum doesn't know one.
+    pub fn endpoint_of(&self, node: BrokerId) -> Option<(BrokerId, VoterEndpoint)> {
+        let voter = self.status.voters.iter().find(|voter| voter.member.node == node)?;
+        voter.member.endpoints.first().cloned().map(|endpoint| (node, endpoint))
+    }
+}
+
+/// The state of the thread `controller`.
+pub struct ControllerDriver {
+    /// The controller, which decides and commits.
+    pub controller: Controller,
+    /// The id of this node.
+    pub broker: BrokerId,
+    /// The log directories, which may have no room for new partitions.
+    pub dirs: Arc<LogDirs>,
+    /// The clock for sessions and for the timestamps of records.
+    pub clock: Clock,
+    /// The metrics of the node. The thread reports there that the metadata log failed.
+    pub metrics: Arc<Metrics>,
+    /// The state of the quorum for request handlers, which the thread replaces.
+    pub state: watch::Sender<Arc<QuorumState>>,
+    /// Tells whether the logs of this node are open.
+    pub logs_open: Arc<LogsOpen>,
+    /// The way to the controllers of other nodes.
+    pub outgoing: SendToController,
+    /// Stops the node because its metadata log failed, for the given reason. Must not block.
+    pub leave: Box<dyn Fn(String) + Send>,
+}
+
+/// Sends messages to the controllers of other nodes. Must not block.
+pub type SendToController = Box<dyn Fn(Vec<quorum::Message>) + Send>;
+
+/// The running thread `controller`. It is used to stop the thread.
+pub struct ControllerThread {
+    orders: SyncSender<ControllerOrder>,
+    thread: JoinHandle<()>,
+}
+
+/// The thread's way to those who wait for answers.
+struct ControllerLoop {
+    decisions: ControllerDriver,
+    hosting: HostingInbox,
+    waiting: HashMap<Ticket, ControllerReply>,
+    next_ticket: u64,
+    probe_targets: watch::Sender<Vec<ProbeTarget>>,
+    /// `true` if the controller has left decisions undone, so that the thread must not wait for orders.
+    has_more: bool,
+    has_failed: bool,
+}
+
+impl ControllerThread {
+    /// Starts the thread. New states of the metadata and the answers go to the thread `hosting`.
+    pub fn start(decisions: ControllerDriver, hosting: HostingInbox) -> std::io::Result<(Control, ControllerThread)> {
+        let (orders, received) = mpsc::sync_channel(QUEUED_MAX);
+        let probe_targets = watch::Sender::new(decisions.controller.probe_targets());
+        let control = Control {
+            decisions: Some(orders.clone()),
+            client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
+            probe_targets: probe_targets.subscribe(),
+            hosting: hosting.clone(),
+        };
+        let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
+            let _guard =
+                ThreadEndGuard { metrics: Arc::clone(&decisions.metrics), flag: |metrics| &metrics.control_ended };
+            let (waiting, next_ticket) = (HashMap::new(), 0);
+            ControllerLoop {
+                decisions,
+                hosting,
+                waiting,
+                next_ticket,
+                probe_targets,
+                has_more: false,
+                has_failed: false,
+            }
+            .run(&received);
+        })?;
+        Ok((control, ControllerThread { orders, thread }))
+    }
+
+    /// Waits until the thread has carried out the orders that were sent before, and has ended.
+    pub fn stop(self) {
+        // Fails when the thread has ended already, after a panic. Joining it reports that.
+        let _ = self.orders.send(ControllerOrder::Stop);
+        if self.thread.join().is_err() {
+            tracing::error!("the thread that changes the cluster metadata panicked");
+        }
+    }
+}
+
+impl ControllerDriver {
+    /// Returns the present time for the controller.
+    pub fn now(&self) -> Now {
+        Now { monotonic: self.clock.monotonic(), unix_ms: self.clock.now_ms() }
+    }
+
+    /// Gives request handlers the present state of the quorum.
+    pub fn publish_state(&self) {
+        let (status, log_end) = (self.controller.quorum().status(), self.controller.log().end());
+        let state = QuorumState { status, is_active: self.controller.is_active(), log_end };
+        self.state.send_if_modified(|published| {
+            let is_new = **published != state;
+            if is_new {
+                *published = Arc::new(state);
+            }
+            is_new
+        });
+    }
+
+    /// Sends the present cluster metadata to the thread `hosting`.
+    pub fn send_image(&self, hosting: &HostingInbox) {
+        let quorum = self.controller.quorum();
+        hosting.add(|orders| {
+            orders.image = Some(quorum.image());
+            if !self.logs_open.is_open() {
+                orders.removed_topics = quorum.removed_topics().collect();
+            }
+        });
+    }
+
+    /// Registers this node's broker in the cluster metadata, and lets it lead partitions. Works only while this node alone decides.
+    pub fn register(&mut self, registration: RegisterBroker) -> Result<(), ControlError> {
+        let id = registration.id;
+        let reply = self.decide(Intent::RegisterBroker(registration))?;
+        let Reply::RegisterBroker(BrokerEpoch(epoch)) = reply else {
+            unreachable!("the reply does not match the request: {reply:?}")
+        };
+        self.decide(Intent::UnfenceBroker(UnfenceBroker { id, epoch })).map(drop)
+    }
+
+    /// Adds users who authenticate by SCRAM to a new cluster. Works only while this node alone decides.
+    pub fn add_users(&mut self, users: Vec<ScramUser>) -> Result<(), ControlError> {
+        if users.is_empty() {
+            return Ok(());
+        }
+        let record = |ScramUser { name, hash, credential }: ScramUser| UserScramCredentialRecord {
+            name: name.into(),
+            mechanism: hash.number(),
+            salt: credential.salt,
+            stored_key: credential.keys.stored,
+            server_key: credential.keys.server,
+            iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
+        };
+        let upsertions = users.into_iter().map(record).collect();
+        let wanted = AlterScramCredentials { upsertions, only_new: true, ..AlterScramCredentials::default() };
+        match self.decide(Intent::AlterScramCredentials(wanted))? {
+            Reply::AlterScramCredentials(results) => {
+                for (user, result) in results {
+                    result.map_err(|refusal| ControlError::Failed(format!("--add-scram: user {user}: {refusal}")))?;
+                    tracing::info!(user, "added a user (--add-scram)");
+                }
+                Ok(())
+            }
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Begins the sessions of brokers, on a node that decides alone and has no broker. It may have had one before, which is then fenced.
+    pub fn begin_sessions(&mut self) -> Result<(), ControlError> {
+        self.controller.work(self.now()).map(drop).map_err(|error| ControlError::Failed(text(&error)))
+    }
+
+    fn decide(&mut self, intent: Intent) -> Result<Reply, ControlError> {
+        self.controller.request(Ticket(0), Request::Change(intent));
+        let effects = self.controller.work(self.now()).map_err(|error| ControlError::Failed(text(&error)))?;
+        match effects.answers.into_iter().next() {
+            Some((_, Ok(Answer::Change(reply)))) => Ok(reply),
+            Some((_, Err(refused))) => Err(refused.into()),
+            Some((_, Ok(other))) => unreachable!("the answer does not match the request: {other:?}"),
+            None => Err(ControlError::Failed("the decision was not committed".to_owned())),
+        }
+    }
+}
+
+impl ControllerLoop {
+    /// Takes all waiting orders before each decision for a client. So ticks, heartbeats and messages of the quorum wait
+    /// for one such decision at most.
+    fn run(mut self, orders: &Receiver<ControllerOrder>) {
+        while let Some(first) = self.next(orders) {
+            // The results of most probes change nothing, so they can wait for the next tick.
+            let mut needs_work = first.is_none();
+            for order in first.into_iter().chain(orders.try_iter().take(QUEUED_MAX)) {
+                needs_work |= !matches!(order, ControllerOrder::Probed(_, Probe::Answered));
+                if self.take(order).is_break() {
+                    return self.work(usize::MAX);
+                }
+            }
+            let now = self.decisions.now();
+            if self.decisions.controller.pass_time(now) || needs_work {
+                self.work(0);
+            }
+            if self.has_more {
+                self.work(1);
+            }
+        }
+    }
+
+    /// Returns the next order. Returns `Some(None)` when the controller has work without one, and `None` when nobody
+    /// can send orders any more.
+    fn next(&mut self, orders: &Receiver<ControllerOrder>) -> Option<Option<ControllerOrder>> {
+        if self.has_more {
+            return Some(None);
+        }
+        let Some(due_at) = self.decisions.controller.due_at().filter(|_| !self.has_failed) else {
+            return orders.recv().ok().map(Some);
+        };
+        match orders.recv_timeout(due_at.saturating_sub(self.decisions.clock.monotonic())) {
+            Ok(order) => Some(Some(order)),
+            Err(RecvTimeoutError::Disconnected) => None,
+            Err(RecvTimeoutError::Timeout) => Some(None),
+        }
+    }
+
+    fn take(&mut self, order: ControllerOrder) -> ControlFlow<()> {
+        let now = self.decisions.now();
+        match order {
+            ControllerOrder::Request { request, answered } => self.request(request, answered),
+            ControllerOrder::AllocateProducerIds { answered } => {
+                let intent = self.producer_ids_intent();
+                self.request(Request::Change(intent), answered);
+            }
+            ControllerOrder::Received(message) => {
+                if let Err(error) = self.decisions.controller.receive(*message, now) {
+                    tracing::debug!(%error, "refused a message from another controller");
+                }
+            }
+            ControllerOrder::Delivery(report) => self.report(report),
+            ControllerOrder::Probed(node, probe) => self.decisions.controller.probed(node, probe, now),
+            ControllerOrder::Greeted => self.decisions.controller.quorum_mut().send_heartbeats(),
+            ControllerOrder::Met(roster) => self.decisions.controller.quorum_mut().meet(&roster),
+            ControllerOrder::Resign => self.resign(),
+            ControllerOrder::Stop => return ControlFlow::Break(()),
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn resign(&mut self) {
+        let quorum = self.decisions.controller.quorum_mut();
+        let others = quorum.status().voters.into_iter().filter(|voter| voter.member.node != self.decisions.broker);
+        if let Some(next) = others.max_by_key(|voter| voter.log_end) {
+            quorum.transfer_leader(next.member.node);
+        }
+    }
+
+    fn report(&mut self, DeliveryReport { to, is_snapshot, has_arrived }: DeliveryReport) {
+        let quorum = self.decisions.controller.quorum_mut();
+        if is_snapshot {
+            quorum.report_snapshot(to, has_arrived);
+        } else if !has_arrived {
+            quorum.report_unreachable(to);
+        }
+    }
+
+    fn request(&mut self, request: Request, answered: ControllerReply) {
+        if let Err(error) = self.check(&request) {
+            self.answer(vec![(answered, Err(error))]);
+            return;
+        }
+        let ticket = Ticket(self.next_ticket);
+        self.next_ticket += 1;
+        self.waiting.insert(ticket, answered);
+        self.decisions.controller.request(ticket, request);
+    }
+
+    fn check(&self, request: &Request) -> Result<(), ControlError> {
+        if self.has_failed {
+            return Err(ControlError::Failed("it failed earlier; restart the broker".to_owned()));
+        }
+        // The request of a client that has left waits on, but has given its place back.
+        if self.waiting.len() >= if request.is_of_client() { QUEUED_MAX } else { 2 * QUEUED_MAX } {
+            return Err(ControlError::Busy);
+        }
+        // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they free space.
+        // With other brokers, these may have room.
+        let makes_logs = matches!(request, Request::Change(Intent::CreateTopics(_) | Intent::CreatePartitions(_)));
+        let is_own = |broker: &Arc<Broker>| broker.id == self.decisions.broker;
+        if makes_logs && self.decisions.controller.quorum().image().brokers().all(is_own) {
+            self.decisions.dirs.check_new_logs()?;
+        }
+        Ok(())
+    }
+
+    fn producer_ids_intent(&self) -> Intent {
+        let broker = self.decisions.broker;
+        let broker_epoch = self.decisions.controller.quorum().image().broker(broker).map_or(0, |broker| broker.epoch);
+        Intent::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
+    }
+
+    fn work(&mut self, decisions_max: usize) {
+        self.has_more = false;
+        if self.has_failed {
+            return;
+        }
+        let now = self.decisions.now();
+        match self.decisions.controller.work_briefly(now, decisions_max) {
+            Ok(effects) => self.carry_out(effects),
+            Err(error) => {
+                let reason = text(&error);
+                self.has_failed = true;
+                self.decisions.metrics.metadata_failed.store(true, Ordering::Relaxed);
+                tracing::error!(
+                    reason,
+                    "the metadata log failed; topics and configs cannot be changed until the broker is restarted"
+                );
+                let failed = |(_, answered)| (answered, Err(ControlError::Failed(reason.clone())));
+                let answers = self.waiting.drain().map(failed).collect();
+                self.answer(answers);
+                if self.has_other_nodes() {
+                    self.leave(reason);
+                }
+            }
+        }
+    }
+
+    /// Stops this node. It would never learn of another change, and clients would take it for the leader of partitions that others lead.
+    fn leave(&self, reason: String) {
+        self.decisions.state.send_if_modified(|state| {
+            // Another controller decides soon, but this node won't hear which one.
+            let was_active = state.is_active;
+            if was_active {
+                let status = quorum::Status { leader: None, ..state.status.clone() };
+                *state = Arc::new(QuorumState { status, is_active: false, log_end: state.log_end });
+            }
+            was_active
+        });
+        (self.decisions.leave)(reason);
+    }
+
+    fn has_other_nodes(&self) -> bool {
+        let (quorum, own) = (self.decisions.controller.quorum(), self.decisions.broker);
+        quorum.status().voters.len() > 1 || quorum.image().brokers().any(|broker| broker.id != own)
+    }
+
+    fn carry_out(&mut self, effects: Effects) {
+        self.has_more = effects.has_more;
+        self.decisions.publish_state();
+        let targets = self.decisions.controller.probe_targets();
+        if *self.probe_targets.borrow() != targets {
+            self.probe_targets.send_replace(targets);
+        }
+        self.decisions.metrics.unclean_elections.fetch_add(effects.unclean_elections, Ordering::Relaxed);
+        if !effects.messages.is_empty() {
+            (self.decisions.outgoing)(effects.messages);
+        }
+        let mut answers = Vec::new();
+        for (ticket, answer) in effects.answers {
+            let Some(answered) = self.waiting.remove(&ticket) else { continue };
+            let answer = answer.map_err(ControlError::from);
+            if needs_hosting(&answer) {
+                answers.push((answered, answer));
+            } else {
+                // Fails when the client has closed its connection.
+                let _ = answered.send(answer);
+            }
+        }
+        if effects.image.is_some() {
+            self.decisions.send_image(&self.hosting);
+        }
+        self.answer(answers);
+    }
+
+    /// Sends answers by way of the thread `hosting`, which first puts the metadata in force on which they are based.
+    fn answer(&self, answers: Vec<(ControllerReply, Result<Answer, ControlError>)>) {
+        if !answers.is_empty() {
+            self.hosting.add(|orders| orders.answers.extend(answers));
+        }
+    }
+}
+
+/// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs
+/// are opened, in which a broker without the response to its heartbeat would send no further one.
+fn needs_hosting(answer: &Result<Answer, ControlError>) -> bool {
+    match answer {
+        // Clients of a broker that stops ask this node for the new leaders.
+        Ok(Answer::Heartbeat(reply)) => reply.should_shut_down,
+        Ok(Answer::Change(Reply::ReportLogDirs)) | Err(ControlError::NotController) => false,
+        _ => true,
+    }
+}
+
+/// Returns the text of an error with that of its cause.
+fn text(error: &dyn std::error::Error) -> String {
+    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
+}

@@ -1,0 +1,69 @@
+//! The answers of the thread `controller`, and the reasons why it did not carry out an order.
+
+use controller::{Answer, Refused};
+use metadata::Refusal;
+use partitions::error_codes::{DISK_FULL, refusal_code};
+use partitions::log_dirs::NoDirForNewLogs;
+use tokio::sync::oneshot;
+use wire::ErrorCode;
+
+/// The answer to a request to the controller, on its way to the request's handler.
+pub type ControllerReply = oneshot::Sender<Result<Answer, ControlError>>;
+
+/// The reason why the controller did not carry out an order.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum ControlError {
+    /// The controller refused the change of the cluster metadata, for example because a topic exists already.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The change could not be written to the metadata log; the text is the reason.
+    #[error("the metadata log failed: {0}")]
+    Failed(String),
+    /// The disks have no space for the logs of new partitions. Clients retry.
+    #[error("{DISK_FULL}")]
+    DiskFull,
+    /// All log directories are cordoned (`cordoned.log.dirs`), so none takes new partitions.
+    #[error("all log directories are cordoned, so new partitions cannot be created")]
+    Cordoned,
+    /// Another node is the active controller, which alone changes the cluster metadata. Clients retry.
+    #[error("this node is not the active controller")]
+    NotController,
+    /// Too many changes to the cluster metadata are waiting. Clients retry.
+    #[error("too many changes to the cluster metadata are waiting")]
+    Busy,
+    /// The node is stopping and takes no more changes to the cluster metadata.
+    #[error("the node is stopping")]
+    Stopping,
+}
+
+impl From<Refused> for ControlError {
+    fn from(refused: Refused) -> ControlError {
+        match refused {
+            Refused::Refusal(refusal) => ControlError::Refused(refusal),
+            Refused::NotController => ControlError::NotController,
+            Refused::StorageFull => ControlError::DiskFull,
+            Refused::NotCommitted(reason) => ControlError::Failed(reason),
+        }
+    }
+}
+
+impl From<NoDirForNewLogs> for ControlError {
+    fn from(reason: NoDirForNewLogs) -> ControlError {
+        match reason {
+            NoDirForNewLogs::Cordoned => ControlError::Cordoned,
+            NoDirForNewLogs::Full => ControlError::DiskFull,
+        }
+    }
+}
+
+impl ControlError {
+    /// Returns Apache Kafka's error code for this error, which the response to the client contains.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            ControlError::Refused(refusal) => refusal_code(refusal),
+            ControlError::Failed(_) | ControlError::DiskFull => ErrorCode::KAFKA_STORAGE_ERROR,
+            ControlError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
+            ControlError::NotController | ControlError::Busy | ControlError::Stopping => ErrorCode::NOT_CONTROLLER,
+        }
+    }
+}

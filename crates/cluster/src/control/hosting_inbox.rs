@@ -1,0 +1,93 @@
+//! The inbox of the thread `hosting`. It merges what waits: only the newest cluster metadata count, so a slow disk never delays the
+//! thread `controller`, and the inbox stays small.
+
+use std::sync::mpsc::SyncSender;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+
+use controller::Answer;
+use metadata::Image;
+use partitions::hosting::FinishedCopy;
+use record::Uuid;
+
+use super::error::{ControlError, ControllerReply};
+
+/// The orders that wait for the thread `hosting`, merged.
+#[derive(Default)]
+pub struct HostingOrders {
+    /// The newest cluster metadata to put in force; `None` if they have not changed.
+    pub image: Option<Arc<Image>>,
+    /// The ids of deleted topics, as long as the logs of the node are not open.
+    pub removed_topics: Vec<Uuid>,
+    /// The answers to send once `image` is in force, each with the way to its receiver.
+    pub answers: Vec<(ControllerReply, Result<Answer, ControlError>)>,
+    /// `true` to try again to open the partitions that are offline.
+    pub opens_offline: bool,
+    /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a failure.
+    pub copies: Vec<(Box<FinishedCopy>, SyncSender<()>)>,
+    /// `true` to close all logs and end the thread.
+    pub stops: bool,
+}
+
+/// The sending side of the inbox. Clones send to the same thread.
+#[derive(Clone, Default)]
+pub struct HostingInbox(Arc<Shared>);
+
+/// The receiving side of the inbox. When it is dropped, orders that wait and later ones are dropped, too.
+pub struct HostingReceiver(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    waiting: Mutex<PendingOrders>,
+    arrived: Condvar,
+}
+
+#[derive(Default)]
+struct PendingOrders {
+    orders: Option<HostingOrders>,
+    is_closed: bool,
+}
+
+impl HostingInbox {
+    /// Returns the receiving side of the inbox. There must be only one.
+    pub fn receiver(&self) -> HostingReceiver {
+        HostingReceiver(Arc::clone(&self.0))
+    }
+
+    /// Adds to the waiting orders. Does nothing if the thread has ended.
+    pub fn add(&self, change: impl FnOnce(&mut HostingOrders)) {
+        let mut waiting = self.0.lock();
+        if !waiting.is_closed {
+            change(waiting.orders.get_or_insert_default());
+            self.0.arrived.notify_one();
+        }
+    }
+}
+
+impl HostingReceiver {
+    /// Waits for orders and takes all of them.
+    pub fn take(&self) -> HostingOrders {
+        let mut waiting = self.0.lock();
+        loop {
+            if let Some(orders) = waiting.orders.take() {
+                return orders;
+            }
+            waiting = self.0.arrived.wait(waiting).unwrap_or_else(PoisonError::into_inner);
+        }
+    }
+}
+
+impl Drop for HostingReceiver {
+    fn drop(&mut self) {
+        let mut waiting = self.0.lock();
+        waiting.is_closed = true;
+        let dropped = waiting.orders.take();
+        drop(waiting);
+        drop(dropped);
+    }
+}
+
+impl Shared {
+    fn lock(&self) -> MutexGuard<'_, PendingOrders> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

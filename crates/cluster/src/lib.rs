@@ -1,0 +1,45 @@
+//! The place of a node in its cluster: its controller, and everything that it exchanges with other nodes about the metadata.
+//!
+//! - [`control`] runs this node's controller on a thread, and takes orders for it.
+//! - [`membership`] decides which nodes belong to the cluster, and notices when this one doesn't.
+//! - [`peers`] has the connections to other nodes: Raft messages, forwarded requests, and the lifecycle and reports of this broker.
+//!
+//! Not in this crate: the decisions on the metadata (`metadata`, `controller`), consensus (`quorum`), and the copying of records (`partitions`).
+
+pub mod control;
+pub mod default_replicas;
+pub mod features;
+pub mod log_dir_moves;
+pub mod membership;
+pub mod peers;
+pub mod producer_ids;
+
+use std::sync::Arc;
+
+use controller::MetadataLogReader;
+use record::Uuid;
+use tokio::sync::watch;
+
+/// The cluster, as one of its nodes takes part in it.
+pub struct Cluster {
+    /// The id of the cluster.
+    pub id: Uuid,
+    /// The id of the directory in which this node has its metadata.
+    pub directory_id: Uuid,
+    /// The handle that sends changes of the cluster metadata to the thread `controller`.
+    pub control: control::Control,
+    /// The state of the metadata quorum: its leader, its voters and their progress.
+    pub quorum: watch::Receiver<Arc<control::QuorumState>>,
+    /// The readable metadata log, which other nodes fetch from the active controller.
+    pub metadata_log: MetadataLogReader,
+    /// The connections to the other nodes.
+    pub peers: peers::Peers,
+    /// The other nodes that may use each listener.
+    pub peer_admission: membership::peer_admission::PeerAdmission,
+    /// The nodes that this one, as the active controller, has taken into the cluster, and that aren't registered yet.
+    pub pending_nodes: membership::pending_nodes::PendingNodes,
+    /// The unused ids for idempotent producers.
+    pub producer_ids: producer_ids::ProducerIds,
+    /// The moves of partitions between log directories that are under way.
+    pub log_dir_moves: log_dir_moves::LogDirMoves,
+}

@@ -1,0 +1,318 @@
+//! The connections from this node to the other nodes of the cluster, and everything that runs over them.
+//!
+//! All of it runs on the thread `peers`. A single node has no such thread.
+
+mod forwarded_configs;
+mod forwarding;
+mod lifecycle;
+mod metadata_fetcher;
+mod probes;
+mod quorum_contact;
+mod quorum_health;
+mod raft_transport;
+pub mod reports;
+mod thread;
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use config::Times;
+use metadata::records::RegisterControllerRecord;
+use metadata::{Image, Voter};
+use net::outgoing::{Address, ConnectOptions, Links, Protection};
+use record::{BrokerId, Uuid};
+use tokio::runtime::Handle;
+use tokio::sync::{oneshot, watch};
+use wire::messages::api_versions::ApiVersion;
+
+use crate::control::{Control, QuorumState};
+use crate::membership::cluster_error::ClusterError;
+use crate::membership::foreign_cluster::ForeignCalls;
+use crate::membership::roster_exchange::{NodeOrigin, RosterExchange};
+pub use forwarding::ForwardedClient;
+use lifecycle::lease::Lease;
+pub use lifecycle::{BrokerLifecycle, LifecycleEnd, LogEnds};
+pub use metadata_fetcher::MetadataFetcher;
+use quorum_contact::QuorumContact;
+pub use quorum_contact::QuorumHealth;
+pub use raft_transport::PROTOCOL_VERSION;
+use raft_transport::RaftTransport;
+pub use reports::{IsrChange, IsrChangeResults, LedPartitions, ReplicaDirs};
+
+/// The largest response that another node may send, in bytes.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
+
+/// The words in the client ids of nodes that name the purpose of a connection, as in `ottla-node-1`.
+const PURPOSES: [&str; 4] = ["node", "follower", "transactions", "scrubber"];
+
+/// Returns whether a node connects to others with this client id. Anybody can use it, so it proves nothing.
+pub fn is_client_id(client_id: &str) -> bool {
+    let purpose = client_id.strip_prefix("ottla-").and_then(|rest| rest.split_once('-'));
+    purpose.is_some_and(|(purpose, _)| PURPOSES.contains(&purpose))
+}
+
+/// The other nodes of the cluster. Clones are handles to the same connections.
+#[derive(Clone)]
+pub struct Peers(Arc<Shared>);
+
+struct Shared {
+    node: BrokerId,
+    cluster: Uuid,
+    /// The settings of connections to other nodes. Their time-outs are short, so that a frozen controller is noticed before the
+    /// sessions of brokers expire.
+    connect: ConnectOptions,
+    /// The name of the listener at which this node connects to others, where they have it.
+    listener: Arc<str>,
+    /// The pause after the first failed attempt to connect to another node.
+    retry_backoff: Duration,
+    /// The longest time that a client's request waits for the response of the active controller.
+    client_timeout: Duration,
+    quorum: watch::Receiver<Arc<QuorumState>>,
+    /// The active controller, and the addresses at which it takes requests of other nodes.
+    active: watch::Sender<Option<ActiveController>>,
+    control: Arc<OnceLock<Control>>,
+    /// The part of this node in the quorum, with its present addresses.
+    own: OnceLock<Voter>,
+    introducer: OnceLock<Arc<RosterExchange>>,
+    strangers: ForeignCalls,
+    /// The registration of this node's controller; empty if the node has none.
+    controller: OnceLock<RegisterControllerRecord>,
+    /// The things with which the broker keeps itself registered, until the thread `peers` takes them.
+    living: Mutex<Option<BrokerLifecycle>>,
+    /// The end of the broker's life; `None` while it lives.
+    end: watch::Sender<Option<LifecycleEnd>>,
+    /// The reason why this node can't serve in its cluster any longer; `None` while it can.
+    cluster_error: watch::Sender<Option<ClusterError>>,
+    /// The APIs of the active controller with their versions; empty on the node that has it.
+    controllers_apis: watch::Sender<Vec<ApiVersion>>,
+    /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat is accepted.
+    fenced_from: AtomicU64,
+    lease: Lease,
+    /// `false` if the operator has chosen a session timeout, which then is the only limit for silence.
+    suspects_silent: bool,
+    /// The times at which this node has heard from the quorum.
+    contact: Mutex<QuorumContact>,
+    stopping: watch::Sender<bool>,
+    thread: Mutex<Option<PeersThread>>,
+    running: OnceLock<PeerRuntime>,
+}
+
+/// The way in which a node connects to others.
+pub struct PeerConnectOptions {
+    /// The protection of the connections.
+    pub protection: Protection,
+    /// The name of the listener for nodes, which all nodes have.
+    pub listener: String,
+}
+
+/// The active controller, as this node knows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ActiveController {
+    /// The node id of the controller.
+    pub node: BrokerId,
+    /// The addresses at which the controller takes requests of other nodes.
+    pub addresses: Vec<Address>,
+}
+
+/// The parts that exist once the thread `peers` runs.
+struct PeerRuntime {
+    runtime: Handle,
+    /// The connections for this broker's own requests to the active controller.
+    controllers: Links,
+    /// The connections for heartbeats, which must not wait behind requests that need a decision.
+    heartbeats: Links,
+    /// The connections for requests of clients to the active controller. They may take long, and a node responds in the order of
+    /// the requests, so heartbeats must not wait behind them.
+    forwarding: Links,
+    transport: RaftTransport,
+}
+
+struct PeersThread {
+    stop: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl Peers {
+    /// Creates the handle of the node `node`, without any connection yet.
+    pub fn new(
+        node: BrokerId,
+        cluster: Uuid,
+        connecting: PeerConnectOptions,
+        times: &Times,
+        quorum: watch::Receiver<Arc<QuorumState>>,
+    ) -> Peers {
+        let connect = ConnectOptions {
+            client_id: format!("ottla-node-{node}"),
+            software: "ottla",
+            connect_timeout: times.metadata_request_timeout,
+            request_timeout: times.metadata_request_timeout,
+            max_response_bytes: RESPONSE_BYTES_MAX,
+            protection: connecting.protection,
+        };
+        Peers(Arc::new(Shared {
+            node,
+            cluster,
+            connect,
+            listener: connecting.listener.into(),
+            retry_backoff: times.metadata_retry_backoff,
+            client_timeout: times.request_timeout,
+            quorum,
+            active: watch::Sender::new(None),
+            control: Arc::default(),
+            own: OnceLock::new(),
+            introducer: OnceLock::new(),
+            strangers: ForeignCalls::default(),
+            controller: OnceLock::new(),
+            living: Mutex::default(),
+            end: watch::Sender::new(None),
+            cluster_error: watch::Sender::new(None),
+            controllers_apis: watch::Sender::new(Vec::new()),
+            fenced_from: AtomicU64::new(u64::MAX),
+            lease: Lease::default(),
+            suspects_silent: times.suspects_silent,
+            contact: Mutex::default(),
+            stopping: watch::Sender::new(false),
+            thread: Mutex::default(),
+            running: OnceLock::new(),
+        }))
+    }
+
+    /// Returns whether this node logs in at other nodes.
+    pub fn log_in(&self) -> bool {
+        self.0.connect.protection.sasl.is_some()
+    }
+
+    /// Returns whether this node connects to other nodes by TLS.
+    pub fn use_tls(&self) -> bool {
+        self.0.connect.protection.tls.is_some()
+    }
+
+    /// Sets the handle to this node's own controller. Must be called before messages arrive.
+    pub fn set_control(&self, control: Control) {
+        // Locked so that a start at the same time either finds the handle or has ended.
+        let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
+        let _ = self.0.control.set(control);
+        self.begin_probes();
+    }
+
+    /// Sets the part of this node in the quorum. Must be called before [`Peers::start`].
+    pub fn set_own(&self, own: Voter, origin: NodeOrigin) {
+        let Shared { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
+        let _ = self.0.own.set(own.clone());
+        let _ = self.0.introducer.set(Arc::new(RosterExchange {
+            origin,
+            cluster: *cluster,
+            own,
+            listener: Arc::clone(listener),
+            quorum: quorum.clone(),
+            control: Arc::clone(control),
+            errors: cluster_error.clone(),
+            has_vacated: Default::default(),
+        }));
+    }
+
+    /// Returns the side of this node in exchanges of rosters; `None` if its controllers are those of Apache Kafka.
+    pub fn introducer(&self) -> Option<&Arc<RosterExchange>> {
+        self.0.introducer.get()
+    }
+
+    /// Returns the calls of nodes that belong to another cluster.
+    pub fn strangers(&self) -> &ForeignCalls {
+        &self.0.strangers
+    }
+
+    /// Sets the registration of this node's controller. Must be called before [`Peers::start`].
+    pub fn set_controller(&self, controller: RegisterControllerRecord) {
+        let _ = self.0.controller.set(controller);
+    }
+
+    /// Sets the things with which the broker keeps itself registered, from [`Peers::start`] on. The thread `peers` may run already,
+    /// because a controller that starts again answers the others at once.
+    pub fn set_living(&self, living: BrokerLifecycle) {
+        // Locked so that a start at the same time either finds the life or has ended.
+        let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
+        match self.0.running.get() {
+            Some(_) => self.keep_registered(living),
+            None => *self.0.living.lock().unwrap_or_else(PoisonError::into_inner) = Some(living),
+        }
+    }
+
+    /// Waits until this node's broker is in service: registered by the process with the id `incarnation`, and not fenced. `images`
+    /// receives the cluster metadata that the node has applied. Returns at once on a node without other nodes.
+    pub async fn in_service(&self, incarnation: Uuid, mut images: watch::Receiver<Arc<Image>>) {
+        let node = self.0.node;
+        let is_in_service = |image: &Arc<Image>| {
+            image.broker(node).is_some_and(|broker| broker.incarnation == incarnation && !broker.fenced)
+        };
+        if self.0.running.get().is_some() {
+            // Fails when the node stops, which its owner notices.
+            let _ = images.wait_for(is_in_service).await;
+        }
+    }
+
+    /// Returns whether the session of this node's broker has ended, because no controller accepts its heartbeats. `now` is the time on the
+    /// monotonic clock. A node that the others can't reach doesn't learn from its metadata that it is fenced.
+    pub fn has_lost_session(&self, now: Duration) -> bool {
+        now.as_millis() >= u128::from(self.0.fenced_from.load(Ordering::Relaxed))
+    }
+
+    /// Returns the lease of this node's broker.
+    pub fn lease(&self) -> &Lease {
+        &self.0.lease
+    }
+
+    /// Waits until the life of this node's broker has ended: the node stops, or the controllers don't accept the broker.
+    pub async fn life_ended(&self) -> LifecycleEnd {
+        let mut end = self.0.end.subscribe();
+        let ended = end.wait_for(Option::is_some).await.expect("the sender lives as long as this handle");
+        ended.expect("the wait ended with an end")
+    }
+
+    /// Ends the thread `peers` and all its connections.
+    pub fn stop(&self) {
+        let thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let Some(PeersThread { stop, thread }) = thread else { return };
+        let _ = stop.send(());
+        if thread.join().is_err() {
+            tracing::error!("the thread for connections to other nodes panicked");
+        }
+    }
+
+    /// Sends messages to the controllers of other nodes. Doesn't wait.
+    pub fn send(&self, messages: Vec<quorum::Message>) {
+        match self.start() {
+            Ok(()) => self.running().transport.send(messages),
+            Err(error) => tracing::error!(%error, "cannot start the thread for connections to other nodes"),
+        }
+    }
+
+    /// Returns the runtime of the thread `peers`, which must run.
+    pub fn runtime(&self) -> &Handle {
+        &self.running().runtime
+    }
+
+    /// Replaces the active controller, on a node that isn't a member of the quorum and learns it by following the metadata log.
+    fn set_active(&self, active: Option<ActiveController>) {
+        if let Some(ActiveController { node, addresses }) = &active {
+            let running = self.running();
+            for links in [&running.controllers, &running.heartbeats, &running.forwarding] {
+                links.replace_nodes([(node.0, addresses.clone())]);
+            }
+        }
+        self.0.active.send_if_modified(|known| {
+            let is_new = *known != active;
+            *known = active;
+            is_new
+        });
+    }
+
+    fn running(&self) -> &PeerRuntime {
+        self.0.running.get().expect("the thread `peers` runs")
+    }
+
+    fn control(&self) -> &Control {
+        self.0.control.get().expect("the control handle is set before the first connection")
+    }
+}

@@ -1,0 +1,36 @@
+//! The things that the life of this node's broker depends on, and its end.
+
+use std::sync::Arc;
+
+use host::Clock;
+use metadata::Image;
+use metadata::decide::RegisterBroker;
+use observer::{End, Timing};
+use partitions::hosting::DoubtfulReplicas;
+use tokio::sync::watch;
+
+use crate::peers::reports::alter_partition::LedPartitions;
+use crate::peers::reports::replica_dirs::ReplicaDirs;
+
+/// The end of a broker's life.
+pub type LifecycleEnd = End;
+
+/// The things that the life of a broker depends on.
+pub struct BrokerLifecycle {
+    /// The registration, without the fields that each attempt sets itself.
+    pub registration: RegisterBroker,
+    /// The times of heartbeats, sessions and attempts to register.
+    pub timing: Timing,
+    /// The clock for heartbeats.
+    pub clock: Clock,
+    /// The newest cluster metadata that this node has applied. There is a new version, too, when a view with them is published.
+    pub images: watch::Receiver<Arc<Image>>,
+    /// `true` once all logs of the node are open.
+    pub logs_open: watch::Receiver<bool>,
+    /// The replicas of the broker, and its log directories.
+    pub replicas: ReplicaDirs,
+    /// The partitions that the broker leads.
+    pub led: LedPartitions,
+    /// The replicas of the broker that may have lost records.
+    pub doubts: DoubtfulReplicas,
+}

@@ -1,0 +1,40 @@
+//! Notes the messages of the quorum as they arrive, and tells from them whether the quorum works.
+
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use record::BrokerId;
+
+use super::Peers;
+use super::quorum_contact::{QuorumContact, QuorumHealth};
+
+impl Peers {
+    /// Takes note that a message of the controller on node `from` has arrived.
+    pub fn heard_from(&self, from: BrokerId, now: Duration) {
+        let state = Arc::clone(&self.0.quorum.borrow());
+        self.contact().note(&state, self.0.node, from, now);
+    }
+
+    /// Takes note that the active controller has served the metadata log to this node, which isn't in the quorum.
+    pub(super) fn heard_from_active(&self, now: Duration) {
+        self.contact().confirmed = Some(now);
+    }
+
+    /// Returns the time since the latest message of the controller on node `from`; `None` if none has arrived.
+    pub fn silence_of(&self, from: BrokerId, now: Duration) -> Option<Duration> {
+        self.contact().heard.get(&from).map(|heard| now.saturating_sub(*heard))
+    }
+
+    /// Returns the state of the quorum at the time `now` of the monotonic clock.
+    pub fn quorum_health(&self, now: Duration) -> QuorumHealth {
+        let state = Arc::clone(&self.0.quorum.borrow());
+        // A node outside the quorum publishes the state only when the metadata changes.
+        let followed = || self.0.active.borrow().as_ref().map(|active| active.node);
+        let leader = if state.status.voters.is_empty() { followed() } else { state.status.leader };
+        self.contact().health(state, self.0.node, leader, now)
+    }
+
+    fn contact(&self) -> MutexGuard<'_, QuorumContact> {
+        self.0.contact.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,11 @@
+//! Reports the state of this broker's replicas to the active controller: in-sync sets, log directories, and logs without a leader.
+
+pub mod alter_partition;
+mod assign_replicas_to_dirs;
+pub mod isr_changes;
+mod leaderless_logs;
+pub mod replica_dirs;
+
+pub use alter_partition::LedPartitions;
+pub use isr_changes::{IsrChange, IsrChangeResults};
+pub use replica_dirs::ReplicaDirs;

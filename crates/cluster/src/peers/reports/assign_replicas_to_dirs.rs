@@ -1,0 +1,115 @@
+//! Reports the log directories of this broker's replicas to the active controller, which may be this node's own.
+
+use std::io;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use metadata::decide::{AssignReplicasToDirs, DirAssignment};
+use metadata::{Image, Intent};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+use wire::messages::assign_replicas_to_dirs::AssignReplicasToDirsRequest;
+use wire::messages::assign_replicas_to_dirs::request::{DirectoryData, PartitionData, TopicData};
+
+use super::replica_dirs::ReplicaDirs;
+use crate::peers::Peers;
+
+/// The largest number of replicas in one request, as in Apache Kafka.
+const REPLICAS_MAX: usize = 2250;
+/// The time between two reports, so that one report covers many new partitions.
+const PAUSE: Duration = Duration::from_millis(500);
+
+impl Peers {
+    /// Starts the thread `peers` on a node that decides alone, if a replica could never lead without a report: the metadata have
+    /// a wrong log directory for it, or other brokers whose logs are compared with it. To be called when the logs are open.
+    ///
+    /// # Errors
+    /// The operating system refuses the thread.
+    pub fn start_reports(&self) -> io::Result<()> {
+        // The thread has taken the things of the broker's life if it runs. It then reports by itself.
+        let living = self.0.living.lock().unwrap_or_else(PoisonError::into_inner);
+        let replicas = living.as_ref().map(|living| living.replicas.clone());
+        drop(living);
+        let has_others = |replicas: &ReplicaDirs| replicas.published.load().image().brokers().nth(1).is_some();
+        match replicas {
+            Some(replicas) if has_others(&replicas) || !replicas.unreported(self.0.node).is_empty() => self.start(),
+            _ => Ok(()),
+        }
+    }
+
+    /// Reports the log directories of replicas whenever the metadata lack them. `images` has a new version after each change of the
+    /// published view. Ends when the node stops.
+    pub(in crate::peers) async fn report_directories(
+        self,
+        replicas: ReplicaDirs,
+        mut images: watch::Receiver<Arc<Image>>,
+    ) {
+        loop {
+            images.borrow_and_update();
+            let unreported = replicas.unreported(self.0.node);
+            for assignments in unreported.chunks(REPLICAS_MAX) {
+                self.assign(&replicas, assignments).await;
+            }
+            // A report that didn't arrive is repeated.
+            if unreported.is_empty() && images.changed().await.is_err() {
+                return;
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Has the active controller store the log directories of replicas.
+    async fn assign(&self, replicas: &ReplicaDirs, assignments: &[DirAssignment]) {
+        let broker = self.0.node;
+        let epoch = replicas.published.load().image().broker(broker).map(|broker| broker.epoch);
+        let Some(broker_epoch) = epoch else { return };
+        if self.0.quorum.borrow().is_active {
+            let intent = AssignReplicasToDirs { broker, broker_epoch, assignments: assignments.to_vec() };
+            let _ = self.control().ask(Intent::AssignReplicasToDirs(intent)).await;
+            return;
+        }
+        let directories = by_directory(assignments).into();
+        let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch, directories };
+        let _ = self.call_active(&request, Instant::now() + self.0.connect.request_timeout).await;
+    }
+}
+
+/// Groups the replicas by directory and topic, as the request needs them.
+fn by_directory(assignments: &[DirAssignment]) -> Vec<DirectoryData<'static>> {
+    let mut sorted = assignments.to_vec();
+    sorted.sort_unstable_by_key(|one| (one.directory, one.topic_id, one.index));
+    let of_topic = |chunk: &[DirAssignment]| TopicData {
+        topic_id: chunk[0].topic_id,
+        partitions: chunk.iter().map(|one| PartitionData { partition_index: one.index.0 }).collect(),
+    };
+    let of_directory = |chunk: &[DirAssignment]| DirectoryData {
+        id: chunk[0].directory,
+        topics: chunk.chunk_by(|one, next| one.topic_id == next.topic_id).map(of_topic).collect(),
+    };
+    sorted.chunk_by(|one, next| one.directory == next.directory).map(of_directory).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use record::{PartitionIndex, Uuid};
+
+    use super::*;
+
+    #[test]
+    fn a_request_names_each_directory_and_topic_once() {
+        let assignment = |directory: u8, topic: u8, index: i32| DirAssignment {
+            topic_id: Uuid([topic; 16]),
+            index: PartitionIndex(index),
+            directory: Uuid([directory; 16]),
+        };
+        let grouped =
+            by_directory(&[assignment(2, 5, 0), assignment(1, 5, 1), assignment(2, 6, 0), assignment(2, 5, 2)]);
+        let shape: Vec<_> = grouped
+            .iter()
+            .map(|dir| {
+                (dir.id.0[0], dir.topics.iter().map(|topic| topic.partitions.iter().count()).collect::<Vec<_>>())
+            })
+            .collect();
+        assert_eq!(shape, [(1, vec![1]), (2, vec![2, 1])]);
+    }
+}

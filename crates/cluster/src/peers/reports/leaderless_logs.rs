@@ -1,0 +1,92 @@
+//! Reports this broker's logs of partitions without a leader to the active controller, which may be this node's own.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use metadata::decide::{RecoverPartitions, ReplicaLog, ReplicaLogs};
+use metadata::{Image, Intent};
+use partitions::hosting::DoubtfulReplicas;
+use partitions::view::View;
+use record::{PartitionIndex, TopicId};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+use wire::messages::report_logs::{ReportLogsRequest, ReportedEpoch, ReportedLog};
+
+use crate::peers::Peers;
+
+/// The shortest time between two looks at all partitions.
+const PAUSE: Duration = Duration::from_millis(10);
+/// The time after which a report is repeated, because the controller may have changed or has waited for a broker that died.
+const REPEAT: Duration = Duration::from_millis(500);
+
+impl Peers {
+    /// Reports the logs of partitions without a leader until the node stops. `images` has a new version after each change of the
+    /// published view.
+    pub(in crate::peers) async fn report_logs(
+        self,
+        published: Arc<ArcSwap<View>>,
+        doubts: DoubtfulReplicas,
+        mut images: watch::Receiver<Arc<Image>>,
+    ) {
+        loop {
+            images.borrow_and_update();
+            let view = published.load_full();
+            let logs = doubts.leaderless_logs(&view, self.0.node);
+            let is_waiting = !logs.is_empty();
+            if is_waiting && self.has_comparing_controller(view.image()) {
+                self.send_logs(logs).await;
+            }
+            drop(view);
+            let changed = match is_waiting {
+                true => timeout(REPEAT, images.changed()).await.unwrap_or(Ok(())),
+                false => images.changed().await,
+            };
+            if changed.is_err() {
+                return;
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Returns whether the active controller takes reports. Those of Apache Kafka and of earlier releases close the connection.
+    fn has_comparing_controller(&self, image: &Image) -> bool {
+        let active = self.0.active.borrow().as_ref().map(|active| active.node);
+        self.0.quorum.borrow().is_active || active.is_some_and(|node| image.has_self_healing_controller(node))
+    }
+
+    async fn send_logs(&self, logs: ReplicaLogs) {
+        let mut rest = logs.into_iter().peekable();
+        while rest.peek().is_some() {
+            let logs: ReplicaLogs = rest.by_ref().take(RecoverPartitions::LOGS_MAX).collect();
+            if self.0.quorum.borrow().is_active {
+                let recovery = RecoverPartitions { logs, starting: Vec::new() };
+                let _ = self.control().ask(Intent::RecoverPartitions(recovery)).await;
+            } else {
+                let _ = self.call_active(&request(&logs), Instant::now() + self.0.connect.request_timeout).await;
+            }
+        }
+    }
+}
+
+/// Returns the request for `logs`, which are those of one broker.
+fn request(logs: &ReplicaLogs) -> ReportLogsRequest<'static> {
+    let all = || logs.iter().flat_map(|(key, logs)| logs.iter().map(|log| (*key, log)));
+    let (broker_id, broker_epoch) = all().next().map_or((-1, -1), |(_, log)| (log.broker.0, log.broker_epoch));
+    ReportLogsRequest { broker_id, broker_epoch, logs: all().map(reported).collect() }
+}
+
+fn reported(((topic_id, index), log): ((TopicId, PartitionIndex), &ReplicaLog)) -> ReportedLog<'static> {
+    let epochs = log.epochs.iter().map(|range| ReportedEpoch { epoch: range.epoch.0, start_offset: range.start.0 });
+    ReportedLog {
+        topic_id,
+        partition_index: index.0,
+        leader_epoch: log.leader_epoch.0,
+        log_start_offset: log.start.0,
+        log_end_offset: log.end.0,
+        high_watermark: log.high_watermark.0,
+        epochs: epochs.collect(),
+        is_intact: log.is_intact,
+        is_damaged: log.is_damaged,
+    }
+}

@@ -1,0 +1,272 @@
+//! The coordinators of this node: they keep the state of consumer groups as records in `__consumer_offsets`.
+//!
+//! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group. The
+//! partition with the state of its groups is a *shard*. A node loads a shard when it begins to lead the partition, and drops the
+//! shard when another broker does. Crate `coordinator` decides without I/O: a request and the state give
+//! records and responses. This module carries that out.
+//!
+//! - [`shard`]: one shard. A request locks it on the thread of its connection, takes a step, and appends the records of the step
+//!   as one batch before it unlocks the shard.
+//! - [`steps`]: the interface for request handlers. A response leaves when the records that it depends on are committed.
+//! - [`commit`]: waits until records are committed.
+//! - [`slot`]: the responses to requests that a later step answers.
+//! - [`append`] and [`loading`]: writing and reading the log.
+//! - [`hosted`]: the shards that this node has. Transactions have such shards, too.
+//! - [`timers`]: the thread that runs the timers of all shards.
+//! - [`departures`]: a node that is stopping waits a moment for members to leave.
+
+mod member_departures;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::{Arc, Weak};
+
+use arc_swap::ArcSwap;
+use config::{GroupsConfig, in_force};
+use coordinator::{Record, Shard};
+use host::Pool;
+use metadata::Image;
+use metrics::Metrics;
+use metrics::groups::GroupCounters;
+use partitions::view::View;
+use record::{BrokerId, PartitionIndex, Timestamp};
+use wire::ErrorCode;
+
+use crate::shards::{DeletedTopic, HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
+use member_departures::MemberDepartures;
+
+/// The topic that stores the committed offsets and the members of groups.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// The group coordinators of this node: the partitions of `__consumer_offsets` that it leads, with the groups in them.
+pub struct GroupCoordinators {
+    shards: HostedShards,
+    departures: Arc<MemberDepartures>,
+    config: GroupsConfig,
+    broker: BrokerId,
+}
+
+/// Tells the metrics, and a node that is stopping, of changes of groups.
+struct GroupObserver {
+    departures: Arc<MemberDepartures>,
+    counters: Arc<GroupCounters>,
+}
+
+impl ShardObserver<Shard> for GroupObserver {
+    fn appended(&self, _partition: PartitionIndex, records: &[Record]) {
+        self.counters.appended(records);
+        self.departures.groups_changed();
+    }
+
+    fn loaded(&self, _partition: PartitionIndex) {
+        self.counters.loaded();
+    }
+}
+
+/// The numbers of shards, groups and members that this node coordinates, for the metrics.
+#[derive(Debug, Default)]
+pub struct GroupCounts {
+    /// The number of shards in service. A shard is one partition of `__consumer_offsets` with the groups that it stores.
+    pub shards: usize,
+    /// The number of groups for each pair of group type and state.
+    pub groups: BTreeMap<(&'static str, &'static str), usize>,
+    /// The number of members of all groups.
+    pub members: usize,
+}
+
+/// The parts of the node that the group coordinators use.
+pub struct Dependencies {
+    /// The latest view of the cluster: the metadata and the open partitions.
+    pub published: Arc<ArcSwap<View>>,
+    /// The threads that load shards: they read the groups from `__consumer_offsets`.
+    pub pool: Weak<Pool>,
+    /// The metrics of the node, with its clock.
+    pub metrics: Arc<Metrics>,
+    /// The settings of groups, and of the topic `__consumer_offsets` that stores them.
+    pub config: GroupsConfig,
+    /// The id of this node.
+    pub broker: BrokerId,
+}
+
+/// The running threads of the group coordinators. This value is used to stop them.
+pub struct CoordinatorsThread {
+    coordinators: Arc<GroupCoordinators>,
+    thread: TimersThread<HostedShard>,
+    /// The threads that load groups from `__consumer_offsets`. When the node stops, the shards are unloaded first, which cancels
+    /// the loads, so that these threads end soon.
+    pool: Arc<Pool>,
+}
+
+impl CoordinatorsThread {
+    /// Starts the thread that runs the timers of groups. The threads of `pool` load groups from `__consumer_offsets`; they live
+    /// until [`CoordinatorsThread::stop`].
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start(
+        coordinators: &Arc<GroupCoordinators>,
+        pool: Arc<Pool>,
+        metrics: &Arc<Metrics>,
+    ) -> io::Result<CoordinatorsThread> {
+        let thread = TimersThread::start(&coordinators.shards.context().timers, metrics, on_timer)?;
+        Ok(CoordinatorsThread { coordinators: Arc::clone(coordinators), thread, pool })
+    }
+
+    /// Waits up to two seconds for group members to leave, so the node must keep serving requests until this returns. Then
+    /// waiting group requests fail with NOT_COORDINATOR, and the threads end.
+    pub fn stop(self) {
+        let GroupCoordinators { shards, departures, .. } = &*self.coordinators;
+        departures.wait(&shards.context().clock, || self.coordinators.member_count());
+        shards.unload();
+        self.thread.stop();
+        drop(self.pool);
+    }
+}
+
+impl GroupCoordinators {
+    /// Creates group coordinators without groups. [`GroupCoordinators::published`] opens the shards that hold the groups.
+    pub fn new(dependencies: Dependencies) -> GroupCoordinators {
+        let Dependencies { published, pool, metrics, config, broker } = dependencies;
+        let departures = Arc::<MemberDepartures>::default();
+        let observer = GroupObserver { departures: Arc::clone(&departures), counters: Arc::clone(&metrics.groups) };
+        let context = ShardContext {
+            clock: metrics.clock.clone(),
+            published,
+            pool,
+            timers: Arc::default(),
+            observer: Box::new(observer),
+            settings: ArcSwap::from_pointee(config.settings.clone()),
+            codec: config.codec,
+            commit_timeout: config.commit_timeout,
+        };
+        GroupCoordinators { shards: HostedShards::new(Arc::new(context)), departures, config, broker }
+    }
+
+    /// Returns the shard that holds a group: the partition of `__consumer_offsets` that the group's name selects.
+    ///
+    /// # Errors
+    /// NOT_COORDINATOR when this node does not have the shard.
+    pub fn shard_of_group(&self, group: &str) -> Result<Arc<HostedShard>, ErrorCode> {
+        self.shards.shard_of(group)
+    }
+
+    /// Returns the partition of `__consumer_offsets` that stores the group with this name, whichever broker leads it; `None` while
+    /// the topic doesn't exist.
+    pub fn partition_of(&self, group: &str) -> Option<PartitionIndex> {
+        self.shards.partition_of(group)
+    }
+
+    /// Returns whether this node coordinates the group with this name.
+    pub fn has_coordinator(&self, group: &str) -> bool {
+        self.shard_of_group(group).is_ok()
+    }
+
+    /// Returns all shards of this node: the partitions of `__consumer_offsets` that it leads, with their groups.
+    pub fn shards(&self) -> Vec<Arc<HostedShard>> {
+        self.shards.all()
+    }
+
+    fn member_count(&self) -> usize {
+        let mut members = 0;
+        self.shards().iter().for_each(|shard| shard.if_active(|state| members += state.member_count()));
+        members
+    }
+
+    /// Counts the groups and members that this node coordinates, for the metrics.
+    pub fn count_groups(&self) -> GroupCounts {
+        let mut counts = GroupCounts::default();
+        for shard in self.shards() {
+            shard.if_active(|state| {
+                counts.shards += 1;
+                counts.members += state.member_count();
+                for group in state.list_groups(&[], &[]) {
+                    *counts.groups.entry((group.group_type, group.state)).or_insert(0) += 1;
+                }
+            });
+        }
+        counts
+    }
+
+    /// Adapts the shards, which hold the consumer groups, to a new view of the cluster: opens and unloads shards, changes
+    /// settings, and removes the offsets of deleted topics. The control thread calls it after it has published `next`, which
+    /// replaced `before`.
+    pub fn published(&self, before: &View, next: &View) {
+        self.shards.host(next.topic(OFFSETS_TOPIC));
+        self.configure(next.image());
+        if before.image().end() == next.image().end() {
+            return;
+        }
+        let changes = TopicChanges::between(before.image(), next.image());
+        for shard in self.shards() {
+            shard.contain_panic(|shard| {
+                if !changes.deleted.is_empty() {
+                    shard.topics_deleted(&changes.deleted);
+                }
+                if !changes.names.is_empty() {
+                    shard.if_active(|state| state.topics_changed(&changes.names));
+                }
+            });
+        }
+    }
+
+    /// Applies the settings of groups in the metadata `image` to all shards.
+    fn configure(&self, image: &Image) {
+        let mut settings = in_force::group_settings(&self.config.settings, image, self.broker);
+        // Operators raise `max.message.bytes` of the topic for large groups.
+        if let Some(shard) = self.shards().first() {
+            let rules = shard.partition().rules(Timestamp::NONE);
+            settings.record_bytes_max = rules.max_message_bytes.min(rules.max_segment_bytes) as usize;
+        }
+        let in_use = &self.shards.context().settings;
+        if settings != **in_use.load() {
+            in_use.store(Arc::new(settings));
+            self.shards().iter().for_each(|shard| shard.contain_panic(|shard| shard.configure()));
+        }
+    }
+
+    /// Returns the shard of a partition of `__consumer_offsets`, if this node leads it.
+    pub fn shard(&self, partition: PartitionIndex) -> Option<Arc<HostedShard>> {
+        self.shards.shard(partition)
+    }
+
+    /// Returns the settings of groups, and those with which `__consumer_offsets` is created.
+    pub fn config(&self) -> &GroupsConfig {
+        &self.config
+    }
+}
+
+/// Does the work of a shard whose timer has expired, such as the removal of members whose session is over. After a panic only
+/// this shard loses its state and loads it again.
+fn on_timer(shard: &Arc<HostedShard>) {
+    shard.contain_panic(HostedShard::timer_expired);
+}
+
+/// The topics that were created, deleted or got more partitions between two images of the cluster metadata. Consumer groups must
+/// react to them.
+#[derive(Default)]
+struct TopicChanges {
+    deleted: Vec<DeletedTopic>,
+    /// The names of topics that are new, deleted, or have a different number of partitions.
+    names: BTreeSet<Arc<str>>,
+}
+
+impl TopicChanges {
+    fn between(before: &Image, next: &Image) -> TopicChanges {
+        let mut changes = TopicChanges::default();
+        for topic in before.topics().iter().filter(|topic| next.topic_by_id(topic.id).is_none()) {
+            changes.deleted.push((Arc::clone(&topic.name), topic.id));
+            changes.names.insert(Arc::clone(&topic.name));
+        }
+        for topic in next.topics().iter() {
+            let same = before.topic_by_id(topic.id);
+            let is_same = |old: &Arc<metadata::Topic>| Arc::ptr_eq(old, topic) || old.partitions == topic.partitions;
+            if !same.is_some_and(is_same) {
+                changes.names.insert(Arc::clone(&topic.name));
+            }
+        }
+        changes
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,102 @@
+//! Appends the records that a request to a group coordinator wrote to the partition of `__consumer_offsets` that stores the
+//! group, as one batch if the topic's limit allows it.
+
+use std::sync::Arc;
+
+use coordinator::StoredRecord;
+use coordinator::records::EncodedRecord;
+use coordinator::transactions::ProducerIdentity;
+use partitions::error_codes::sequence_failure;
+use partitions::partition::{AckPoint, Partition, PartitionAppendError};
+use record::{Batch, BatchBuilder, Compression, Invalid, ProducedBatch, Rules, Timestamp};
+use storage::{AppendError, AppendOutcome, Outcomes, SequenceError};
+use wire::ErrorCode;
+
+/// The reason why the records that a request to a group coordinator wrote are not in `__consumer_offsets`.
+#[derive(Debug, thiserror::Error)]
+pub enum StepAppendError {
+    /// A record that a request to a group coordinator wrote is too large for a segment file.
+    #[error("a record cannot be written: {0}")]
+    Invalid(#[from] Invalid),
+    /// The partition of `__consumer_offsets` refused the records, or the disk failed to sync them.
+    #[error(transparent)]
+    Partition(#[from] PartitionAppendError),
+    /// The producer of a transaction may not write the records.
+    #[error(transparent)]
+    Rejected(#[from] SequenceError),
+}
+
+impl StepAppendError {
+    /// Returns the error code for the client whose request wrote the records. Apache Kafka's coordinators translate errors of
+    /// their log in the same way.
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            StepAppendError::Invalid(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+            StepAppendError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) => {
+                ErrorCode::COORDINATOR_NOT_AVAILABLE
+            }
+            StepAppendError::Partition(_) => ErrorCode::NOT_COORDINATOR,
+            StepAppendError::Rejected(error) => sequence_failure(error).code,
+        }
+    }
+}
+
+/// Appends `records`, of which there must be at least one, to a partition of `__consumer_offsets`. Returns the state that the
+/// partition must reach before the records count as committed. With a `transaction`, they count when that of the producer is committed.
+pub fn append(
+    partition: &Arc<Partition>,
+    records: &[impl StoredRecord],
+    codec: Compression,
+    transaction: Option<ProducerIdentity>,
+    now: Timestamp,
+) -> Result<AckPoint, StepAppendError> {
+    let rules = partition.rules(now);
+    let new_batch = || {
+        let mut batch = BatchBuilder::new(codec);
+        if let Some(ProducerIdentity { id, epoch }) = transaction {
+            batch.producer(id, epoch, -1).transactional(true);
+        }
+        batch
+    };
+    let batches = encode(records, new_batch, now, rules.max_message_bytes as usize);
+    // A single record above `max.message.bytes` is stored all the same: nobody could make it smaller.
+    let rules = Rules { max_message_bytes: u32::MAX, ..rules };
+    let checked = |batch| match transaction {
+        // The broker writes without sequence numbers, which no producer may do.
+        Some(_) => Ok(ProducedBatch::of_broker(&Batch::parse(batch).expect("the batch was just built"))),
+        None => record::validate(batch, &rules),
+    };
+    let batches: Result<Vec<ProducedBatch<'_>>, Invalid> = batches.iter().map(|batch| checked(batch)).collect();
+    let mut outcomes = Outcomes::new();
+    let appended = partition.append(&batches?, now, &mut outcomes)?;
+    for outcome in outcomes {
+        if let AppendOutcome::Rejected(error) = outcome {
+            return Err(error.into());
+        }
+    }
+    Ok(appended)
+}
+
+/// Encodes `records` in as few batches of up to `bytes_max` bytes as possible. A larger record gets a batch of its own.
+fn encode(
+    records: &[impl StoredRecord],
+    new_batch: impl Fn() -> BatchBuilder,
+    now: Timestamp,
+    bytes_max: usize,
+) -> Vec<Vec<u8>> {
+    let mut batches = Vec::new();
+    let mut batch = new_batch();
+    for record in records {
+        let EncodedRecord { key, value } = record.encode();
+        let bytes = key.len() + value.as_ref().map_or(0, Vec::len) + RECORD_OVERHEAD_MAX;
+        if batch.record_count() > 0 && batch.len() + bytes > bytes_max {
+            batches.push(std::mem::replace(&mut batch, new_batch()).build());
+        }
+        batch.append(now, Some(&key), value.as_deref(), &[]);
+    }
+    batches.push(batch.build());
+    batches
+}
+
+/// The largest number of bytes that a record needs beside its key and value: lengths, attributes and deltas.
+const RECORD_OVERHEAD_MAX: usize = 36;

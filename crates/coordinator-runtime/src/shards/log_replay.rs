@@ -1,0 +1,131 @@
+//! Reads the log of a shard, a partition of `__consumer_offsets`, from its start to its end.
+
+use partitions::partition::Partition;
+use record::{BatchError, Limits, Offset, ProducerId, Record, RecordError, TransactionMarker, TransactionResult};
+use storage::{ReadError, ReadOptions};
+
+/// The number of bytes to read at once from a log of `__consumer_offsets`. A larger batch is read whole.
+const READ_BYTES: u32 = 1 << 20;
+/// The limits for decompressing batches of `__consumer_offsets`, which the broker itself wrote. They allow any compression ratio:
+/// a batch of zeros must not make the groups unreadable.
+const OWN_BATCHES: Limits =
+    Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 1 << 30 };
+
+/// The reason why the groups in a partition of `__consumer_offsets` cannot be loaded.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    /// The log of `__consumer_offsets` refused the read, for example because of a damaged batch.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// A segment file of `__consumer_offsets` could not be read.
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    /// The bytes at an offset of `__consumer_offsets` are no valid batch.
+    #[error("offset {at}: {error}")]
+    Batch {
+        /// The offset at which `__consumer_offsets` has no valid batch.
+        at: Offset,
+        /// The reason why the batch is invalid.
+        error: BatchError,
+    },
+    /// The checksum of a batch in `__consumer_offsets` does not match its bytes: the batch is damaged.
+    #[error("offset {at}: the checksum does not match")]
+    Checksum {
+        /// The offset of the damaged batch in `__consumer_offsets`.
+        at: Offset,
+    },
+    /// A record in a batch of `__consumer_offsets` cannot be decoded.
+    #[error("offset {at}: {error}")]
+    Record {
+        /// The offset of the batch that contains the record.
+        at: Offset,
+        /// The reason why the record cannot be decoded.
+        error: RecordError,
+    },
+    /// The partition of `__consumer_offsets` went out of service while its log was read, or the caller no longer wants its
+    /// groups.
+    #[error("the partition was taken away")]
+    Retired,
+}
+
+/// A part of a shard's log.
+pub enum LogItem<'r> {
+    /// A record that has a key.
+    Record {
+        /// The key of the record.
+        key: &'r [u8],
+        /// The record itself.
+        record: &'r Record<'r>,
+        /// The producer whose transaction the record belongs to; `None` if it counts at once.
+        producer: Option<ProducerId>,
+    },
+    /// The marker that ends the transaction of a producer.
+    End {
+        /// The producer whose transaction ends.
+        producer: ProducerId,
+        /// The result of the transaction.
+        result: TransactionResult,
+    },
+}
+
+/// Reads the log of `partition`, a partition of `__consumer_offsets`, and calls `take` with each record that has a key and each
+/// transaction marker, in order, until `is_wanted` returns false. Blocks.
+///
+/// # Errors
+/// Part of the log cannot be read. `take` got the records before it.
+pub fn read_all(
+    partition: &Partition,
+    is_wanted: impl Fn() -> bool,
+    mut take: impl FnMut(LogItem<'_>),
+) -> Result<(), LoadError> {
+    let reader = partition.reader();
+    let (mut at, end) = (partition.log_start_offset(), reader.end());
+    let (mut bytes, mut scratch) = (Vec::new(), Vec::new());
+    while at < end.offset {
+        if partition.is_retired() || !is_wanted() {
+            return Err(LoadError::Retired);
+        }
+        let Some(slice) = reader.read(at, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(end) })? else {
+            break;
+        };
+        bytes.clear();
+        slice.read_into(&mut bytes)?;
+        at = take_batches(&bytes, at, &mut scratch, &mut take)?;
+    }
+    Ok(())
+}
+
+/// Calls `take` for each record with a key in `bytes`, which hold whole batches of `__consumer_offsets` from the offset `at` on.
+/// Returns the offset after the last batch. `scratch` is a buffer that the batches use one after the other.
+fn take_batches(
+    bytes: &[u8],
+    mut at: Offset,
+    scratch: &mut Vec<u8>,
+    take: &mut impl FnMut(LogItem<'_>),
+) -> Result<Offset, LoadError> {
+    let from = at;
+    for batch in record::batches(bytes) {
+        let batch = batch.map_err(|error| LoadError::Batch { at, error })?;
+        let header = batch.header();
+        if !batch.crc_ok() {
+            return Err(LoadError::Checksum { at });
+        }
+        let next = Offset(header.base_offset.0.saturating_add(i64::from(header.last_offset_delta)).saturating_add(1));
+        let producer = header.producer_id;
+        if let Some(marker) = TransactionMarker::read(&batch) {
+            take(LogItem::End { producer, result: marker.result });
+        } else if !header.attributes.is_control() {
+            let producer = header.attributes.is_transactional().then_some(producer);
+            let failed = |error| LoadError::Record { at, error };
+            for record in batch.records(&OWN_BATCHES, scratch).map_err(failed)? {
+                let record = record.map_err(failed)?;
+                if let (Some(key), true) = (record.key, record.offset >= from) {
+                    take(LogItem::Record { key, record: &record, producer });
+                }
+            }
+        }
+        at = next;
+    }
+    // Without progress the same bytes would be read for ever.
+    if at > from { Ok(at) } else { Err(LoadError::Read(ReadError::Deleted)) }
+}

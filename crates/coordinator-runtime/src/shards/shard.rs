@@ -1,0 +1,621 @@
+//! One shard: a partition of `__consumer_offsets` with the consumer groups whose state it stores, or one of `__transaction_state` with
+//! its transactions.
+//!
+//! The state is ahead of the log only during one change of the groups (a step), while the shard is locked. When the records of a
+//! step cannot be appended, the state is dropped, every request that waits fails with NOT_COORDINATOR, and the shard is loaded
+//! from its log again.
+
+use std::collections::HashMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use coordinator::transactions::ProducerIdentity;
+use coordinator::{Now, PartitionState, Shard, StateStep, Step, StoredRecord as _, Ticket};
+use host::{Clock, Pool};
+use partitions::error_codes::{end_transaction_failure, sequence_failure};
+use partitions::partition::{AckPoint, Partition};
+use partitions::view::View;
+use record::{Compression, PartitionIndex, Timestamp, TopicId, Uuid};
+use storage::TransactionEnd;
+use wire::ErrorCode;
+
+use super::append::{self, StepAppendError};
+use super::commit::CommittingShard;
+use super::log_replay::{self, LoadError, LogItem};
+use super::response_slot::{CommitPoint, ResponseSlot};
+use super::timers::Timers;
+
+/// The time after which a partition of `__consumer_offsets` loads its groups again when a load or a write has failed, or a
+/// request has caused a panic. Each further failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
+const RELOAD_DELAY: Duration = Duration::from_secs(1);
+/// The longest time after which a partition of `__consumer_offsets` loads its groups again after a failure.
+const RELOAD_DELAY_MAX: Duration = Duration::from_secs(60);
+/// The interval at which a shard checks whether its log takes records again, after a full disk for example.
+const WRITABLE_CHECK: Duration = Duration::from_secs(1);
+
+/// The parts of the node that all shards of a topic share.
+pub struct ShardContext<S: PartitionState> {
+    /// The latest view of the cluster metadata. Each request to a group coordinator uses the view that is current when its work
+    /// begins.
+    pub published: Arc<ArcSwap<View>>,
+    /// The clock for the timestamps of records and for timers.
+    pub clock: Clock,
+    /// The threads that load groups from `__consumer_offsets`. Weak, because the last shard may be dropped on one of them, and a
+    /// pool cannot wait for its own thread.
+    pub pool: Weak<Pool>,
+    /// The timers of all shards, such as those for the sessions of group members.
+    pub timers: Arc<Timers<HostedShard<S>>>,
+    /// The part of the node that is told of each change.
+    pub observer: Box<dyn ShardObserver<S>>,
+    /// The settings of the coordinator that apply now, including changes at run time.
+    pub settings: ArcSwap<S::Settings>,
+    /// The compression of the topic's batches (`offsets.topic.compression.codec` for groups).
+    pub codec: Compression,
+    /// The longest wait until the records of a commit are safe (`offsets.commit.timeout.ms`).
+    pub commit_timeout: Duration,
+}
+
+/// The part of the node that is told what happens in shards, while the shard is locked.
+pub trait ShardObserver<S: PartitionState>: Send + Sync {
+    /// The shard of this partition has appended records.
+    fn appended(&self, partition: PartitionIndex, records: &[S::Record]);
+
+    /// The shard of this partition was loaded from its log.
+    fn loaded(&self, partition: PartitionIndex);
+}
+
+/// The place of a response that a later step gives. The waiting request and the shard share it.
+pub(super) type SharedSlot<S> = Arc<ResponseSlot<<S as PartitionState>::Response>>;
+
+/// The name and id of a deleted topic.
+pub type DeletedTopic = (Arc<str>, TopicId);
+
+/// A partition of `__consumer_offsets` that this node leads: the log, the groups that it stores, and the requests that wait for a
+/// change of a group.
+pub struct HostedShard<S: PartitionState = Shard> {
+    partition: Arc<Partition>,
+    context: Arc<ShardContext<S>>,
+    /// The id under which the shard is registered with the thread that runs the timers of all shards.
+    timers_id: u64,
+    inner: Mutex<Inner<S>>,
+}
+
+struct Inner<S: PartitionState> {
+    state: State<S>,
+    /// The number of times that the shard has begun to load its groups from the log. Only the result of the latest load counts.
+    load: u64,
+    /// The earliest time at which a failed shard loads its log again, on the monotonic clock.
+    reload_at: Duration,
+    /// The time for which the shard waits after its next failure until it loads its groups from the log again.
+    reload_delay: Duration,
+    next_ticket: u64,
+    /// The time of the shard's earliest timer, on the monotonic clock; `None` when no timer is set.
+    timer_at: Option<Duration>,
+    /// The deleted topics whose committed offsets the shard still has to remove, because it was not in service or its log took no
+    /// records when the topics were deleted.
+    deleted: Vec<DeletedTopic>,
+}
+
+enum State<S: PartitionState> {
+    /// A thread is reading the groups from the shard's log. Requests fail with COORDINATOR_LOAD_IN_PROGRESS.
+    Loading,
+    /// The groups are loaded, and the shard serves requests.
+    Active(Box<ActiveShard<S>>),
+    /// The groups in memory were dropped after an error. They are loaded again from the log when the shard's timer expires.
+    Failed,
+    /// The shard is out of service for good: its topic was deleted, another broker leads its partition, or the node is stopping.
+    Unloaded,
+}
+
+struct ActiveShard<S: PartitionState> {
+    shard: S,
+    /// The group requests that wait for their response, which a later change of the group produces. JoinGroup waits during a
+    /// rebalance, for example.
+    waiting: HashMap<Ticket, SharedSlot<S>>,
+    /// The state that the shard's partition must reach before a response that depends on the present state of its groups may be sent.
+    committed_at: AckPoint,
+}
+
+impl<S: PartitionState> HostedShard<S> {
+    /// Creates the shard of `partition`, a partition of `__consumer_offsets`, and begins to load its groups.
+    pub fn open(partition: Arc<Partition>, context: Arc<ShardContext<S>>) -> Arc<HostedShard<S>> {
+        let shard = Arc::new_cyclic(|this: &Weak<HostedShard<S>>| {
+            let inner = Inner {
+                state: State::Failed,
+                load: 0,
+                reload_at: Duration::ZERO,
+                reload_delay: RELOAD_DELAY,
+                next_ticket: 0,
+                timer_at: None,
+                deleted: Vec::new(),
+            };
+            HostedShard { timers_id: context.timers.register(this), partition, context, inner: Mutex::new(inner) }
+        });
+        shard.begin_load();
+        shard
+    }
+
+    /// Returns the partition of `__consumer_offsets` that holds the shard's log.
+    pub fn partition(&self) -> &Arc<Partition> {
+        &self.partition
+    }
+
+    /// Checks whether the shard's log takes records now.
+    ///
+    /// # Errors
+    /// NOT_COORDINATOR after an I/O error in the log directory; COORDINATOR_NOT_AVAILABLE while the disk is full or too few
+    /// replicas are in sync.
+    pub fn check_writable(&self) -> Result<(), ErrorCode> {
+        let dir = self.partition.dir();
+        if dir.failed() {
+            return Err(ErrorCode::NOT_COORDINATOR);
+        }
+        let in_sync = self.partition.check_in_sync();
+        let is_writable = !dir.is_full() && in_sync.is_ok();
+        is_writable.then_some(()).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
+    }
+
+    /// Changes the groups of the shard: runs `work` on them, and appends the records that `work` writes to the log. Returns the
+    /// value of `work`, and the records that must be committed before a client may see the value; `None` when they are committed
+    /// already.
+    ///
+    /// # Errors
+    /// The error code for the client, when the shard is not in service or the log refused the records.
+    pub(super) fn step<T>(
+        &self,
+        fresh_id: Uuid,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+        self.step_locked(&mut self.lock(), fresh_id, work)
+    }
+
+    /// Changes the groups of the shard within the transaction of `producer`, like [`HostedShard::step`].
+    ///
+    /// # Errors
+    /// The error code for the client, also when the transaction has ended since the log has enrolled the producer.
+    pub(super) fn step_in_transaction<T>(
+        &self,
+        producer: ProducerIdentity,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+        let mut inner = self.lock();
+        inner.active()?;
+        // Under the lock, which the end of a transaction takes as well.
+        let checked = self.partition.check_enrolled(producer.id, producer.epoch);
+        checked.map_err(|error| sequence_failure(&error).code)?;
+        self.step_locked(&mut inner, Uuid::ZERO, work)
+    }
+
+    /// Changes the groups of the shard for a request that may have to wait for its response, such as JoinGroup. This change or a
+    /// later one stores the response in the returned slot, and the ticket identifies the request. The errors are those of
+    /// [`HostedShard::step`].
+    pub(super) fn deferred_step(
+        &self,
+        fresh_id: Uuid,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>, Ticket),
+    ) -> Result<(Ticket, SharedSlot<S>), ErrorCode> {
+        let mut inner = self.lock();
+        let ticket = Ticket(inner.next_ticket);
+        inner.next_ticket += 1;
+        let slot = SharedSlot::<S>::default();
+        inner.active()?.waiting.insert(ticket, Arc::clone(&slot));
+        self.step_locked(&mut inner, fresh_id, |shard, step| work(shard, step, ticket))?;
+        Ok((ticket, slot))
+    }
+
+    /// Calls `read` with the groups of the shard, without changing them. Returns the value of `read`, and the records that it
+    /// depends on unless they are committed.
+    ///
+    /// # Errors
+    /// The error code for the client, when the shard is not in service.
+    pub(super) fn read_state<T>(&self, read: impl FnOnce(&S) -> T) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+        let mut inner = self.lock();
+        let value = read(&inner.active()?.shard);
+        let commit = self.uncommitted(&mut inner)?;
+        Ok((value, commit))
+    }
+
+    fn step_locked<T>(
+        &self,
+        inner: &mut Inner<S>,
+        fresh_id: Uuid,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+        let active = inner.active()?;
+        // Loaded under the lock, so that steps never see older metadata than the last change that the shard was notified of.
+        let view = self.context.published.load();
+        let mut step = Step::new(self.now(), view.image(), fresh_id);
+        let value = work(&mut active.shard, &mut step);
+        let commit = self.take_effects(inner, step)?;
+        Ok((value, commit))
+    }
+
+    /// Appends the records that a change of the groups wrote to the log, then hands the responses that it produced to the
+    /// requests that wait for them. Returns the records that must be committed before a client may learn of the change; `None` when
+    /// all are.
+    fn take_effects(&self, inner: &mut Inner<S>, step: StateStep<'_, S>) -> Result<Option<CommitPoint>, ErrorCode> {
+        let (now, transaction) = (step.now, step.transaction());
+        let (records, responses) = step.into_effects();
+        if !records.is_empty() {
+            let appended = append::append(&self.partition, &records, self.context.codec, transaction, now.wall);
+            if let Err(error) = appended.map(|committed_at| inner.appended(committed_at)) {
+                return Err(self.drop_state(inner, &error));
+            }
+            self.context.observer.appended(self.partition.index(), &records);
+        }
+        let commit = self.uncommitted(inner)?;
+        let State::Active(active) = &mut inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
+        for (ticket, response) in responses {
+            if let Some(slot) = active.waiting.remove(&ticket) {
+                slot.fill(Ok((response, commit)));
+            }
+        }
+        self.update_timer(inner);
+        Ok(commit)
+    }
+
+    /// Returns the records that must be committed before a response that depends on the present state of the groups may be sent;
+    /// `None` when all are committed.
+    fn uncommitted(&self, inner: &mut Inner<S>) -> Result<Option<CommitPoint>, ErrorCode> {
+        let State::Active(active) = &inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
+        let point = CommitPoint { load: inner.load, reached_at: active.committed_at };
+        match self.partition.acknowledgement(&point.reached_at) {
+            Some(Ok(())) => Ok(None),
+            None => Ok(Some(point)),
+            Some(Err(error)) => Err(self.drop_state(inner, &error.into())),
+        }
+    }
+
+    /// Writes the end of a producer's transaction, which has records in the shard's log, and lets these count or drops them. Returns the
+    /// state that the partition must reach before the marker is safe.
+    ///
+    /// # Errors
+    /// The error code for the coordinator of the transaction.
+    pub fn end_transaction(&self, end: &TransactionEnd) -> Result<AckPoint, ErrorCode> {
+        let mut inner = self.lock();
+        let now = self.now().wall;
+        let active = inner.active()?;
+        let point = self.partition.end_transaction(end, now).map_err(|error| end_transaction_failure(&error))?;
+        active.shard.replay_end(end.producer_id, end.marker.result);
+        inner.appended(point);
+        Ok(point)
+    }
+
+    /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for the
+    /// response.
+    pub(super) fn withdraw(&self, ticket: Ticket) {
+        if let State::Active(active) = &mut self.lock().state {
+            active.waiting.remove(&ticket);
+        }
+    }
+
+    /// Makes the groups of the shard use the settings of consumer groups that apply now.
+    pub fn configure(&self) {
+        if let State::Active(active) = &mut self.lock().state {
+            active.shard.configure(self.context.settings.load_full());
+        }
+    }
+
+    /// Removes the committed offsets of deleted topics, now or as soon as the shard's log takes records. The published view must
+    /// lack these topics already.
+    pub fn topics_deleted(&self, topics: &[DeletedTopic]) {
+        let mut inner = self.lock();
+        match inner.state {
+            State::Active(_) if self.check_writable().is_err() => {
+                inner.deleted.extend_from_slice(topics);
+                self.check_writable_later(&mut inner);
+            }
+            State::Active(_) => {
+                let removed =
+                    self.step_locked(&mut inner, Uuid::ZERO, |shard, step| shard.topics_deleted(step, topics));
+                // When the log refuses the records, the shard is loaded again, and removes the offsets then.
+                if removed.is_err() {
+                    inner.deleted.extend_from_slice(topics);
+                }
+            }
+            State::Loading | State::Failed => inner.deleted.extend_from_slice(topics),
+            State::Unloaded => {}
+        }
+    }
+
+    /// Runs `work` on the groups of the shard, or does nothing if the shard is not in service. `work` must write no records.
+    pub fn if_active(&self, work: impl FnOnce(&mut S)) {
+        if let State::Active(active) = &mut self.lock().state {
+            work(&mut active.shard);
+        }
+    }
+
+    /// Runs `work` on the shard. When `work` panics, only this shard loses its state: the requests that wait for its groups fail
+    /// at once, and the calling thread goes on to other shards.
+    pub fn contain_panic(self: &Arc<Self>, work: impl FnOnce(&Arc<HostedShard<S>>)) {
+        if catch_unwind(AssertUnwindSafe(|| work(self))).is_err() {
+            // Locking a poisoned shard drops its state.
+            drop(self.lock());
+        }
+    }
+
+    /// Does the work that is due when the shard's timer expires: removes members and offsets whose time is over, or loads a
+    /// failed shard again.
+    pub fn timer_expired(self: &Arc<Self>) {
+        let mut inner = self.lock();
+        inner.timer_at = None;
+        match inner.state {
+            State::Active(_) if self.check_writable().is_err() => {
+                self.check_writable_later(&mut inner);
+            }
+            State::Active(_) => {
+                let deleted = std::mem::take(&mut inner.deleted);
+                let done = self.step_locked(&mut inner, Uuid::ZERO, |shard, step| {
+                    if !deleted.is_empty() {
+                        shard.topics_deleted(step, &deleted);
+                    }
+                    shard.tick(step);
+                });
+                // When the log refuses the records, the shard is loaded again, and does this work then.
+                if done.is_err() {
+                    inner.deleted = deleted;
+                }
+            }
+            State::Failed => {
+                drop(inner);
+                self.begin_load();
+            }
+            State::Loading | State::Unloaded => {}
+        }
+    }
+
+    /// Takes the shard out of service for good, because its topic is deleted, another broker leads its partition, or the node is
+    /// stopping. Every request that waits fails with NOT_COORDINATOR, and its client looks for the new coordinator.
+    pub fn unload(&self) {
+        let mut inner = self.lock();
+        inner.replace_state(State::Unloaded);
+        self.context.timers.remove(self.timers_id);
+    }
+
+    fn begin_load(self: &Arc<Self>) {
+        let mut inner = self.lock();
+        let State::Failed = inner.state else { return };
+        inner.state = State::Loading;
+        inner.load += 1;
+        let load = ShardLoad { shard: Arc::clone(self), number: inner.load };
+        drop(inner);
+        // An empty log is loaded on this thread, in no time. So the request that had the topic created finds its coordinator.
+        let is_empty = self.partition.log_start_offset() >= self.partition.reader().end().offset;
+        match self.context.pool.upgrade().filter(|_| !is_empty) {
+            Some(pool) => pool.run(Box::new(move || load.run())),
+            None => load.run(),
+        }
+    }
+
+    /// Returns whether the load with this number is still under way, not cancelled or replaced by a later one.
+    fn is_loading(&self, load: u64) -> bool {
+        let inner = self.lock();
+        inner.load == load && matches!(inner.state, State::Loading)
+    }
+
+    /// Reads the groups from the log of the shard, for the load with the number `load`. Stops with an error when that load was
+    /// cancelled. Blocks.
+    fn replay(&self, load: u64) -> Result<S, LoadError> {
+        let mut shard = S::create(self.context.settings.load_full());
+        let mut skipped = 0_u64;
+        let is_wanted = || self.is_loading(load);
+        log_replay::read_all(&self.partition, is_wanted, |read| match read {
+            LogItem::Record { key, record, producer } => match S::Record::decode(key, record.value) {
+                Ok(Some(decoded)) => match producer {
+                    Some(producer) => shard.replay_pending(producer, &decoded),
+                    None => shard.replay(&decoded),
+                },
+                Ok(None) => {}
+                Err(error) => {
+                    if skipped == 0 {
+                        tracing::warn!(
+                            log = self.partition.reader().log_name(),
+                            offset = record.offset.0,
+                            %error,
+                            "a log of the broker itself has a record that this version cannot read; this record and \
+                             others like it are skipped"
+                        );
+                    }
+                    skipped += 1;
+                }
+            },
+            LogItem::End { producer, result } => shard.replay_end(producer, result),
+        })?;
+        Ok(shard)
+    }
+
+    /// Puts the groups that a load has read in service, or schedules another load after an error.
+    fn finish_load(&self, load: u64, shard: Result<S, LoadError>) {
+        let mut inner = self.lock();
+        if inner.load != load || !matches!(inner.state, State::Loading) {
+            return;
+        }
+        let mut shard = match shard {
+            Ok(shard) => shard,
+            Err(error) => {
+                if self.partition.is_served() {
+                    tracing::error!(
+                        log = self.partition.reader().log_name(),
+                        %error,
+                        "the {} in a log cannot be loaded; the broker tries again",
+                        S::CONTENT
+                    );
+                }
+                return self.fail(&mut inner);
+            }
+        };
+        shard.configure(self.context.settings.load_full());
+        // Records that were replayed may not be committed yet. Until they are, no client learns of them.
+        let committed_at = self.partition.ack_point();
+        inner.state = State::Active(Box::new(ActiveShard { shard, waiting: HashMap::new(), committed_at }));
+        let deleted = std::mem::take(&mut inner.deleted);
+        let begun = self.step_locked(&mut inner, Uuid::ZERO, |shard, step| {
+            shard.loaded(step);
+            if !deleted.is_empty() {
+                shard.topics_deleted(step, &deleted);
+            }
+        });
+        match begun {
+            Ok(_) => self.context.observer.loaded(self.partition.index()),
+            Err(_) => inner.deleted = deleted,
+        }
+    }
+
+    /// Drops the groups in memory, because `error` kept their latest changes out of the log. Returns the error code for the
+    /// client whose request caused the error.
+    fn drop_state(&self, inner: &mut Inner<S>, error: &StepAppendError) -> ErrorCode {
+        if self.partition.is_served() {
+            tracing::error!(
+                log = self.partition.reader().log_name(),
+                %error,
+                "changes of {} could not be written; the broker loads them again",
+                S::CONTENT
+            );
+        }
+        self.fail(inner);
+        error.code()
+    }
+
+    /// Drops the groups in memory and schedules the next load from the log.
+    fn fail(&self, inner: &mut Inner<S>) {
+        inner.reload_at = self.context.clock.monotonic() + inner.reload_delay;
+        inner.reload_delay = RELOAD_DELAY_MAX.min(inner.reload_delay * 2);
+        inner.replace_state(State::Failed);
+        self.update_timer(inner);
+    }
+
+    /// Sets a timer for the next work that is due in the shard, unless an earlier timer is set.
+    fn update_timer(&self, inner: &mut Inner<S>) {
+        let due = match &inner.state {
+            State::Active(active) => active.shard.next_due(),
+            State::Failed => Some(inner.reload_at),
+            State::Loading | State::Unloaded => None,
+        };
+        due.into_iter().for_each(|due| self.set_timer(inner, due));
+    }
+
+    /// Sets a timer for the next check whether the shard's log takes records again.
+    fn check_writable_later(&self, inner: &mut Inner<S>) {
+        let at = self.context.clock.monotonic() + WRITABLE_CHECK;
+        self.set_timer(inner, at);
+    }
+
+    fn set_timer(&self, inner: &mut Inner<S>, due: Duration) {
+        if inner.timer_at.is_none_or(|at| due < at) {
+            inner.timer_at = Some(due);
+            self.context.timers.set(self.timers_id, due);
+        }
+    }
+
+    /// Returns the number of times that the shard began to load its log.
+    #[cfg(test)]
+    pub fn loads(&self) -> u64 {
+        self.lock().load
+    }
+
+    /// Returns the time at which the shard's earliest timer expires, on the monotonic clock; `None` when no timer is set.
+    #[cfg(test)]
+    pub fn timer_at(&self) -> Option<Duration> {
+        self.lock().timer_at
+    }
+
+    fn now(&self) -> Now {
+        Now { wall: Timestamp(self.context.clock.now_ms()), monotonic: self.context.clock.monotonic() }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Inner<S>> {
+        self.inner.lock().unwrap_or_else(|poisoned| {
+            // A panic in a step may have left the state half changed. The log is in order.
+            self.inner.clear_poison();
+            let mut inner = poisoned.into_inner();
+            if let State::Active(_) = inner.state {
+                tracing::error!(
+                    log = self.partition.reader().log_name(),
+                    "a request to a coordinator caused a panic; the broker loads the {} of this log again",
+                    S::CONTENT
+                );
+                self.fail(&mut inner);
+            }
+            inner
+        })
+    }
+}
+
+impl<S: PartitionState> Inner<S> {
+    /// Returns the groups in memory, with the requests that wait for them.
+    ///
+    /// # Errors
+    /// The error code for the client, when the shard is not in service.
+    fn active(&mut self) -> Result<&mut ActiveShard<S>, ErrorCode> {
+        match &mut self.state {
+            State::Active(active) => Ok(active),
+            State::Loading | State::Failed => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+            State::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
+        }
+    }
+
+    fn appended(&mut self, committed_at: AckPoint) {
+        self.reload_delay = RELOAD_DELAY;
+        if let State::Active(active) = &mut self.state {
+            // Earlier records are committed by then, too.
+            active.committed_at = committed_at;
+        }
+    }
+
+    /// Replaces the state of the shard. The requests that waited for the old state fail with NOT_COORDINATOR.
+    fn replace_state(&mut self, next: State<S>) {
+        if let State::Active(active) = std::mem::replace(&mut self.state, next) {
+            active.waiting.into_values().for_each(|slot| slot.fill(Err(ErrorCode::NOT_COORDINATOR)));
+        }
+    }
+}
+
+impl<S: PartitionState> CommittingShard for HostedShard<S> {
+    fn partition(&self) -> &Arc<Partition> {
+        &self.partition
+    }
+
+    fn commit_timeout(&self) -> Duration {
+        self.context.commit_timeout
+    }
+
+    fn commitment(&self, point: &CommitPoint) -> Option<Result<(), ErrorCode>> {
+        let committed = self.partition.acknowledgement(&point.reached_at)?;
+        Some(committed.map_err(|error| {
+            let mut inner = self.lock();
+            match inner.load == point.load && matches!(inner.state, State::Active(_)) {
+                true => self.drop_state(&mut inner, &error.into()),
+                false => ErrorCode::NOT_COORDINATOR,
+            }
+        }))
+    }
+}
+
+/// A load of a shard's groups that is under way. When it ends with a panic, the shard counts as failed and is loaded again later.
+struct ShardLoad<S: PartitionState> {
+    shard: Arc<HostedShard<S>>,
+    number: u64,
+}
+
+impl<S: PartitionState> ShardLoad<S> {
+    fn run(self) {
+        let shard = self.shard.replay(self.number);
+        self.shard.finish_load(self.number, shard);
+    }
+}
+
+impl<S: PartitionState> Drop for ShardLoad<S> {
+    fn drop(&mut self) {
+        let mut inner = self.shard.lock();
+        if inner.load == self.number && matches!(inner.state, State::Loading) {
+            tracing::error!(
+                log = self.shard.partition.reader().log_name(),
+                "loading the {} in a log caused a panic; the broker tries again",
+                S::CONTENT
+            );
+            self.shard.fail(&mut inner);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Changes consumer groups for the request handlers, and waits for the responses, which may depend on a later change, on the
+//! disk or on other replicas.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+
+use coordinator::transactions::ProducerIdentity;
+use coordinator::{PartitionState, Response, Shard, StateStep, Step, Ticket};
+use record::Uuid;
+use wire::ErrorCode;
+
+use super::commit::{CommittingShard, PendingCommit};
+use super::response_slot::{CommitPoint, ResponseSlot};
+use super::shard::HostedShard;
+
+impl<S: PartitionState> HostedShard<S> {
+    /// Changes the groups of the shard: runs `work` on them, and appends the records that `work` writes to the log. `fresh_id` is
+    /// a random id that `work` may give to a new member.
+    ///
+    /// # Errors
+    /// The error code for the client, when the shard is not in service or the log refused the records.
+    pub fn run<T>(
+        self: &Arc<Self>,
+        fresh_id: Uuid,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+    ) -> Result<StepOutcome<T>, ErrorCode> {
+        self.step(fresh_id, work).map(|(value, point)| StepOutcome::new(self, value, point))
+    }
+
+    /// Changes the groups of the shard within the transaction of `producer`, which the log must have enrolled.
+    ///
+    /// # Errors
+    /// The error code for the client, also when the transaction has ended meanwhile.
+    pub fn run_in_transaction<T>(
+        self: &Arc<Self>,
+        producer: ProducerIdentity,
+        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+    ) -> Result<StepOutcome<T>, ErrorCode> {
+        self.step_in_transaction(producer, work).map(|(value, point)| StepOutcome::new(self, value, point))
+    }
+
+    /// Calls `read` with the groups of the shard, without changing them. Returns its value, and the records that must be committed
+    /// before a client may see the value.
+    ///
+    /// # Errors
+    /// The error code for the client, when the shard is not in service.
+    pub fn read<T>(self: &Arc<Self>, read: impl FnOnce(&S) -> T) -> Result<StepOutcome<T>, ErrorCode> {
+        self.read_state(read).map(|(value, point)| StepOutcome::new(self, value, point))
+    }
+}
+
+impl HostedShard {
+    /// Changes the groups of the shard for a request whose response comes from this change or from a later one, as that to
+    /// JoinGroup does. `work` gets the ticket that identifies the request. For `fresh_id` and the errors see
+    /// [`HostedShard::run`].
+    pub fn run_deferred(
+        self: &Arc<Self>,
+        fresh_id: Uuid,
+        work: impl FnOnce(&mut Shard, &mut Step<'_>, Ticket),
+    ) -> Result<PendingResponse, ErrorCode> {
+        let (ticket, slot) = self.deferred_step(fresh_id, work)?;
+        Ok(PendingResponse { shard: Arc::clone(self), ticket, slot })
+    }
+}
+
+/// The value that a request handler's change of a consumer group returned, with the records that must be committed before a
+/// response contains the value.
+pub struct StepOutcome<T> {
+    /// The value that the request handler's function returned, which read or changed the consumer groups.
+    pub value: T,
+    /// The records that must be committed before the value may be sent to a client; `None` when all of them are.
+    pub commit: Option<PendingCommit>,
+}
+
+impl<T> StepOutcome<T> {
+    fn new<S: PartitionState>(shard: &Arc<HostedShard<S>>, value: T, point: Option<CommitPoint>) -> StepOutcome<T> {
+        let shard = || Arc::clone(shard) as Arc<dyn CommittingShard>;
+        StepOutcome { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
+    }
+
+    /// Returns the value when the records that it depends on are committed.
+    ///
+    /// # Errors
+    /// NOT_COORDINATOR when the records are lost, COORDINATOR_NOT_AVAILABLE when they are not committed in time.
+    pub async fn committed(self) -> Result<T, ErrorCode> {
+        if let Some(commit) = self.commit {
+            commit.wait().await?;
+        }
+        Ok(self.value)
+    }
+}
+
+/// The response to a group request, which is there already or follows after a later change of the group. Dropping this value, as
+/// a closed connection does, withdraws the request.
+pub struct PendingResponse {
+    shard: Arc<HostedShard>,
+    ticket: Ticket,
+    slot: Arc<ResponseSlot>,
+}
+
+impl PendingResponse {
+    /// Removes and returns the response to the group request if it is there already; otherwise returns `None`.
+    pub fn at_once(&self) -> Option<Result<StepOutcome<Response>, ErrorCode>> {
+        let result = self.slot.take()?;
+        Some(result.map(|(response, point)| StepOutcome::new(&self.shard, response, point)))
+    }
+
+    /// Waits for the response to the group request, and until the records that it depends on are committed.
+    ///
+    /// # Errors
+    /// The error code for the client, when there will be no response.
+    pub async fn wait(self) -> Result<Response, ErrorCode> {
+        let (response, point) = poll_fn(|cx| self.slot.poll(cx)).await?;
+        StepOutcome::new(&self.shard, response, point).committed().await
+    }
+}
+
+impl Drop for PendingResponse {
+    fn drop(&mut self) {
+        self.shard.withdraw(self.ticket);
+    }
+}

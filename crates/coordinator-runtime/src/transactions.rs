@@ -1,0 +1,108 @@
+//! The transaction coordinators of this node, and what this node does for those of others.
+//!
+//! The hash of a transactional id selects a partition of `__transaction_state`, whose leader coordinates the transactions of the id. It
+//! keeps them in shards like those of consumer groups ([`crate::coordinators`]). Crate `coordinator` decides without I/O.
+//!
+//! - [`thread`]: creates the coordinators, and starts and stops their threads.
+//! - [`changing`]: changes a transactional id for a request, and waits until the change is safe.
+//! - [`finishing`]: ends the transactions whose result is decided: all their partitions get a marker.
+//! - [`decided`]: the shards that have such transactions.
+//! - [`marking`]: writes markers to partitions of this node.
+//! - [`enrolling`]: asks the coordinator of a producer before the first batch of a transaction enters a partition.
+//! - [`links`]: the connections for requests to other brokers.
+
+mod completion;
+mod completion_queue;
+mod markers;
+mod state_changes;
+mod thread;
+mod verification;
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use config::TransactionsConfig;
+use coordinator::transactions::Transactions;
+use partitions::broker_connections::ProducerConnections;
+use partitions::view::View;
+use record::{BrokerId, PartitionIndex};
+use tokio::sync::Notify;
+use wire::ErrorCode;
+
+use crate::groups::GroupCoordinators;
+use crate::shards::{HostedShard, HostedShards};
+use completion_queue::DecidedShards;
+pub use markers::mark;
+pub use thread::{Dependencies, TransactionsThread};
+pub use verification::{PartitionToVerify, Verification};
+
+/// The topic that stores the transactions of all transactional ids.
+pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// The shard of a partition of `__transaction_state`.
+pub type TransactionShard = HostedShard<Transactions>;
+
+/// The transaction coordinators of this node: the partitions of `__transaction_state` that it leads.
+pub struct TransactionCoordinators {
+    shards: HostedShards<Transactions>,
+    /// The coordinators of groups, whose offsets may belong to a transaction.
+    groups: Arc<GroupCoordinators>,
+    /// The connections for questions to the coordinators on other brokers.
+    enrolment_links: ProducerConnections,
+    /// The connections for markers. A question to a coordinator waits for the markers of the previous transaction, and
+    /// a broker handles the requests of a connection in order. So no marker may follow a question on its connection.
+    marker_links: ProducerConnections,
+    published: Arc<ArcSwap<View>>,
+    config: TransactionsConfig,
+    broker: BrokerId,
+    /// Tells the thread `transactions` which shards have transactions to end.
+    decided: Arc<DecidedShards>,
+    /// Wakes the requests that wait for the end of a transaction.
+    ended: Notify,
+}
+
+impl TransactionCoordinators {
+    /// Returns the shard that coordinates a transactional id.
+    ///
+    /// # Errors
+    /// NOT_COORDINATOR when this node doesn't have the shard.
+    pub fn shard_of(&self, transactional_id: &str) -> Result<Arc<TransactionShard>, ErrorCode> {
+        self.shards.shard_of(transactional_id)
+    }
+
+    /// Returns the partition of `__transaction_state` that stores a transactional id; `None` while the topic doesn't exist.
+    pub fn partition_of(&self, transactional_id: &str) -> Option<PartitionIndex> {
+        self.shards.partition_of(transactional_id)
+    }
+
+    /// Returns all shards of this node.
+    pub fn shards(&self) -> Vec<Arc<TransactionShard>> {
+        self.shards.all()
+    }
+
+    /// Returns the settings of transactions, and those with which `__transaction_state` is created.
+    pub fn config(&self) -> &TransactionsConfig {
+        &self.config
+    }
+
+    /// Adapts the shards to a new view of the cluster: opens and unloads them.
+    pub fn published(&self, next: &View) {
+        self.shards.host(next.topic(TRANSACTIONS_TOPIC));
+        // A shard may have been loaded before it could be found.
+        for shard in self.shards.all() {
+            self.decided.add(shard.partition().index());
+        }
+    }
+
+    /// Counts the transactional ids of this node, and those with an open transaction, for the metrics.
+    pub fn counts(&self) -> (usize, usize) {
+        let mut counts = (0, 0);
+        for shard in self.shards.all() {
+            shard.if_active(|state| {
+                let (all, open) = state.counts();
+                counts = (counts.0 + all, counts.1 + open);
+            });
+        }
+        counts
+    }
+}

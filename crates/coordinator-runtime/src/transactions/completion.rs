@@ -1,0 +1,197 @@
+//! Ends the transactions whose result is decided: all their partitions get a marker, on whichever broker they are.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use coordinator::transactions::{Ending, TransactionPartitions};
+use partitions::view::View;
+use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
+use storage::TransactionEnd;
+use tokio::time::sleep;
+use wire::ErrorCode;
+use wire::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+};
+
+use super::markers::mark;
+use super::{TransactionCoordinators, TransactionShard};
+
+/// The pause before partitions without a marker are tried again. It doubles up to [`PAUSE_MAX`].
+const PAUSE: Duration = Duration::from_millis(10);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Ends all decided transactions of the shards on this node, until the node stops.
+pub async fn finish_all(coordinators: Arc<TransactionCoordinators>, published: Arc<ArcSwap<View>>) {
+    loop {
+        let partitions = coordinators.decided.next().await;
+        for shard in partitions.into_iter().filter_map(|partition| coordinators.shards.shard(partition)) {
+            let mut endings = Vec::new();
+            shard.if_active(|state| endings = state.take_decided());
+            for ending in endings {
+                let finishing = TransactionCompletion {
+                    coordinators: Arc::clone(&coordinators),
+                    published: Arc::clone(&published),
+                    shard: Arc::clone(&shard),
+                    ending,
+                };
+                tokio::spawn(finishing.run());
+            }
+        }
+    }
+}
+
+/// A decided transaction on its way to its end.
+struct TransactionCompletion {
+    coordinators: Arc<TransactionCoordinators>,
+    published: Arc<ArcSwap<View>>,
+    shard: Arc<TransactionShard>,
+    ending: Ending,
+}
+
+impl TransactionCompletion {
+    /// Writes markers until all partitions have one. Gives up when this node no longer coordinates the transaction: the next
+    /// coordinator begins again.
+    async fn run(self) {
+        if self.wait_for_decision().await.is_err() {
+            return;
+        }
+        let Ending { producer, result, has_own_epoch, .. } = self.ending;
+        let coordinator_epoch = self.shard.partition().leader_epoch().0;
+        let end = TransactionEnd {
+            producer_id: producer.id,
+            producer_epoch: producer.epoch,
+            marker: TransactionMarker { result, coordinator_epoch },
+            has_own_epoch,
+        };
+        let (mut left, mut pause) = (self.ending.partitions.clone(), PAUSE);
+        loop {
+            let marked = self.mark_all(&end, &left).await;
+            let noted = self.shard.run(Uuid::ZERO, |state, step| state.marked(step, &self.ending, &marked));
+            if noted.is_err() {
+                return;
+            }
+            remove(&mut left, &marked);
+            if left.is_empty() {
+                return self.coordinators.ended.notify_waiters();
+            }
+            sleep(pause).await;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Waits until the decision is safe. Nobody may see a marker of a decision that could get lost.
+    async fn wait_for_decision(&self) -> Result<(), ErrorCode> {
+        loop {
+            match self.shard.read(|_| ())?.commit {
+                None => return Ok(()),
+                Some(commit) => match commit.wait().await {
+                    // The replicas in sync take long.
+                    Ok(()) | Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) => {}
+                    Err(code) => return Err(code),
+                },
+            }
+        }
+    }
+
+    /// Writes a marker to each of `partitions`. Returns those that need none any longer.
+    async fn mark_all(&self, end: &TransactionEnd, partitions: &TransactionPartitions) -> TransactionPartitions {
+        let view = self.published.load_full();
+        let now = Timestamp(self.coordinators.shards.context().clock.now_ms());
+        let mut done = TransactionPartitions::new();
+        let (mut here, mut elsewhere) = (Vec::new(), BTreeMap::<BrokerId, TransactionPartitions>::new());
+        for (topic, index) in each(partitions) {
+            let Some(found) = view.image().topic(topic).and_then(|found| found.partition(PartitionIndex(index))) else {
+                // The topic is deleted.
+                done.entry(Arc::clone(topic)).or_default().insert(index);
+                continue;
+            };
+            match found.leader {
+                Some(leader) if leader == self.coordinators.broker => {
+                    let marked = mark(&self.coordinators.groups, &view, (topic, PartitionIndex(index)), end, now);
+                    here.push((Arc::clone(topic), index, marked));
+                }
+                Some(leader) => {
+                    elsewhere.entry(leader).or_default().entry(Arc::clone(topic)).or_default().insert(index);
+                }
+                None => {}
+            }
+        }
+        let asked: Vec<_> =
+            elsewhere.into_iter().map(|(leader, partitions)| self.ask(leader, *end, partitions)).collect();
+        for (topic, index, marked) in here {
+            let result = match marked {
+                Ok(marked) => marked.committed().await,
+                Err(code) => Err(code),
+            };
+            if is_done(result.err()) {
+                done.entry(topic).or_default().insert(index);
+            }
+        }
+        for answer in asked {
+            for (topic, partitions) in answer.await.unwrap_or_default() {
+                done.entry(topic).or_default().extend(partitions);
+            }
+        }
+        done
+    }
+
+    /// Has another broker write the markers of the partitions that it leads. The task returns those that need none any longer.
+    fn ask(
+        &self,
+        leader: BrokerId,
+        end: TransactionEnd,
+        partitions: TransactionPartitions,
+    ) -> tokio::task::JoinHandle<TransactionPartitions> {
+        let coordinators = Arc::clone(&self.coordinators);
+        tokio::spawn(async move {
+            let topics = partitions.iter().map(|(topic, indexes)| WritableTxnMarkerTopic {
+                name: topic,
+                partition_indexes: indexes.iter().copied().collect(),
+            });
+            let marker = WritableTxnMarker {
+                producer_id: end.producer_id.0,
+                producer_epoch: end.producer_epoch.0,
+                transaction_result: end.marker.result == TransactionResult::Commit,
+                topics: topics.collect(),
+                coordinator_epoch: end.marker.coordinator_epoch,
+                transaction_version: if end.has_own_epoch { 2 } else { 0 },
+            };
+            let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
+            let response = coordinators.marker_links.of(end.producer_id).call(leader, &request).await;
+            response.and_then(|frame| Some(marked_in(&frame.read().ok()?))).unwrap_or_default()
+        })
+    }
+}
+
+/// Returns the partitions in the response of another broker that need no marker any longer.
+fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
+    let mut marked = TransactionPartitions::new();
+    for topic in response.markers.iter().flat_map(|marker| marker.topics.iter().collect::<Vec<_>>()) {
+        let done = topic.partitions.iter().filter(|partition| is_done(Some(partition.error_code)));
+        marked.entry(topic.name.into()).or_default().extend(done.map(|partition| partition.partition_index));
+    }
+    marked
+}
+
+/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended there.
+fn is_done(error: Option<ErrorCode>) -> bool {
+    matches!(
+        error,
+        None | Some(ErrorCode::NONE | ErrorCode::INVALID_PRODUCER_EPOCH | ErrorCode::TRANSACTION_COORDINATOR_FENCED)
+    )
+}
+
+fn each(partitions: &TransactionPartitions) -> impl Iterator<Item = (&Arc<str>, i32)> {
+    partitions.iter().flat_map(|(topic, indexes)| indexes.iter().map(move |index| (topic, *index)))
+}
+
+fn remove(partitions: &mut TransactionPartitions, done: &TransactionPartitions) {
+    for (topic, done) in done {
+        if let Some(left) = partitions.get_mut(topic) {
+            left.retain(|index| !done.contains(index));
+        }
+    }
+    partitions.retain(|_, left| !left.is_empty());
+}

@@ -1,0 +1,61 @@
+//! Writes transaction markers to partitions that this node leads.
+
+use std::sync::Arc;
+
+use partitions::error_codes::{append_failure, end_transaction_failure};
+use partitions::partition::{AckPoint, Partition};
+use partitions::view::View;
+use record::{PartitionIndex, Timestamp};
+use storage::TransactionEnd;
+use wire::ErrorCode;
+
+use crate::groups::{GroupCoordinators, OFFSETS_TOPIC};
+
+/// A marker that was written, but that other replicas may still lack.
+pub struct WrittenMarker {
+    partition: Arc<Partition>,
+    point: AckPoint,
+}
+
+/// Writes the marker that ends a producer's transaction to one partition. The markers of `__consumer_offsets` go through the coordinator
+/// of the groups in it, which then counts or drops the transaction's offsets.
+///
+/// # Errors
+/// The error code for the coordinator of the transaction.
+pub fn mark(
+    groups: &GroupCoordinators,
+    view: &View,
+    (topic, index): (&str, PartitionIndex),
+    end: &TransactionEnd,
+    now: Timestamp,
+) -> Result<WrittenMarker, ErrorCode> {
+    let hosted = view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+    let partition = Arc::clone(hosted.partition(index).map_err(|error| error.code)?);
+    let point = if topic == OFFSETS_TOPIC {
+        let shard = groups.shard(index).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
+        shard.end_transaction(end).map_err(as_leader)?
+    } else {
+        partition.end_transaction(end, now).map_err(|error| end_transaction_failure(&error))?
+    };
+    Ok(WrittenMarker { partition, point })
+}
+
+impl WrittenMarker {
+    /// Waits until the marker is safe.
+    ///
+    /// # Errors
+    /// The error code for the coordinator of the transaction.
+    pub async fn committed(self) -> Result<(), ErrorCode> {
+        self.partition.reached(self.point).await.map_err(|error| append_failure(&error).code)
+    }
+}
+
+/// Converts the error code of a group coordinator to that of a partition's leader: coordinators of transactions know no other.
+fn as_leader(code: ErrorCode) -> ErrorCode {
+    match code {
+        ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS | ErrorCode::NOT_COORDINATOR => {
+            ErrorCode::NOT_LEADER_OR_FOLLOWER
+        }
+        other => other,
+    }
+}

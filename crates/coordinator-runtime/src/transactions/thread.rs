@@ -1,0 +1,122 @@
+//! Creates the transaction coordinators, and starts and stops their threads.
+
+use std::io;
+use std::sync::{Arc, Weak};
+use std::thread::{self, JoinHandle};
+
+use arc_swap::ArcSwap;
+use config::TransactionsConfig;
+use coordinator::transactions::{TransactionRecord, Transactions};
+use host::Pool;
+use metrics::Metrics;
+use partitions::broker_connections::{BrokerRoute, ProducerConnections};
+use partitions::view::View;
+use record::{BrokerId, Compression, PartitionIndex};
+use tokio::runtime::Builder;
+use tokio::sync::{Notify, oneshot};
+
+use super::completion::finish_all;
+use super::completion_queue::DecidedShards;
+use super::{TransactionCoordinators, TransactionShard};
+use crate::groups::GroupCoordinators;
+use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
+
+/// The parts of the node that the transaction coordinators use.
+pub struct Dependencies {
+    /// The latest view of the cluster: the metadata and the open partitions.
+    pub published: Arc<ArcSwap<View>>,
+    /// The threads that load shards.
+    pub pool: Weak<Pool>,
+    /// The metrics of the node, with its clock.
+    pub metrics: Arc<Metrics>,
+    /// The settings of transactions.
+    pub config: TransactionsConfig,
+    /// The id of this node.
+    pub broker: BrokerId,
+    /// The coordinators of groups.
+    pub groups: Arc<GroupCoordinators>,
+    /// The way to other brokers.
+    pub route: BrokerRoute,
+}
+
+/// Tells the thread `transactions` of decided transactions.
+struct DecisionObserver(Arc<DecidedShards>);
+
+impl ShardObserver<Transactions> for DecisionObserver {
+    fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
+        let is_ending = |record: &TransactionRecord| record.value.as_ref().is_some_and(|value| value.state.is_ending());
+        if records.iter().any(is_ending) {
+            self.0.add(partition);
+        }
+    }
+
+    fn loaded(&self, partition: PartitionIndex) {
+        self.0.add(partition);
+    }
+}
+
+/// The running threads of the transaction coordinators.
+pub struct TransactionsThread {
+    coordinators: Arc<TransactionCoordinators>,
+    timers: TimersThread<TransactionShard>,
+    stop: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl TransactionsThread {
+    /// Creates the transaction coordinators, without transactions yet, and starts their threads.
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start(dependencies: Dependencies) -> io::Result<(Arc<TransactionCoordinators>, TransactionsThread)> {
+        let Dependencies { published, pool, metrics, config, broker, groups, route } = dependencies;
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let decided = Arc::<DecidedShards>::default();
+        let context = ShardContext {
+            clock: metrics.clock.clone(),
+            published: Arc::clone(&published),
+            pool,
+            timers: Arc::default(),
+            observer: Box::new(DecisionObserver(Arc::clone(&decided))),
+            settings: ArcSwap::from_pointee(config.settings.clone()),
+            codec: Compression::None,
+            commit_timeout: groups.config().commit_timeout,
+        };
+        let context = Arc::new(context);
+        let timers = TimersThread::start(&context.timers, &metrics, |shard: &Arc<TransactionShard>| {
+            shard.contain_panic(HostedShard::timer_expired);
+        })?;
+        let coordinators = Arc::new(TransactionCoordinators {
+            shards: HostedShards::new(context),
+            groups,
+            enrolment_links: ProducerConnections::new(runtime.handle(), &route),
+            marker_links: ProducerConnections::new(runtime.handle(), &route),
+            published: Arc::clone(&published),
+            config,
+            broker,
+            decided,
+            ended: Notify::new(),
+        });
+        let (stop, stopped) = oneshot::channel();
+        let finishing = finish_all(Arc::clone(&coordinators), published);
+        let thread = thread::Builder::new().name("transactions".to_owned()).spawn(move || {
+            runtime.block_on(async {
+                tokio::select! {
+                    _ = stopped => {}
+                    () = finishing => {}
+                }
+            });
+        })?;
+        Ok((Arc::clone(&coordinators), TransactionsThread { coordinators, timers, stop, thread }))
+    }
+
+    /// Ends the threads. Requests that wait for a coordinator fail with NOT_COORDINATOR.
+    pub fn stop(self) {
+        self.coordinators.shards.unload();
+        self.timers.stop();
+        let _ = self.stop.send(());
+        if self.thread.join().is_err() {
+            tracing::error!("the thread that ends transactions panicked");
+        }
+    }
+}

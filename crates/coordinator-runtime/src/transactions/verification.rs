@@ -1,0 +1,176 @@
+//! Asks the coordinator of a producer before the first batch of a transaction enters a partition (KIP-890).
+//!
+//! Producers of version 2 never announce their partitions: this question adds them to the transaction. Those of version 1 have announced
+//! them, and the question only verifies that. Without the answer, a late batch could open a transaction that nobody ends.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use coordinator::transactions::{ProducerIdentity, Transaction, TransactionPartitions, TransactionSender};
+use partitions::partition::Partition;
+use record::{BrokerId, Uuid};
+use storage::Enrolment;
+use tokio::time::{Instant, sleep};
+use wire::ErrorCode;
+use wire::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+};
+
+use super::{TRANSACTIONS_TOPIC, TransactionCoordinators};
+use crate::shards::StepOutcome;
+
+/// The partitions in which a producer wants to begin its transaction.
+pub struct Verification {
+    /// The transactional id of the producer.
+    pub transactional_id: Box<str>,
+    /// The id and epoch with which the producer writes.
+    pub producer: ProducerIdentity,
+    /// `true` to add the partitions to the transaction, `false` to verify that it has them.
+    pub adds: bool,
+    /// The partitions in which the transaction begins.
+    pub partitions: Vec<PartitionToVerify>,
+}
+
+/// A partition in which a producer wants to begin its transaction.
+pub struct PartitionToVerify {
+    /// The name of the partition's topic.
+    pub topic: Arc<str>,
+    /// The partition, which this node leads.
+    pub partition: Arc<Partition>,
+    /// The enrolment that the partition has begun.
+    pub enrolment: Enrolment,
+}
+
+/// The coordinator's answer for each partition, in order. After `Ok` the producer may write.
+pub type VerificationResults = Vec<Result<(), ErrorCode>>;
+
+impl TransactionCoordinators {
+    /// Asks the coordinator of a producer if that is this node and can agree at once; otherwise returns `None`.
+    pub fn enrol_at_once(&self, enrolling: &Verification) -> Option<VerificationResults> {
+        let answers = self.ask_here(enrolling).ok().filter(|ran| ran.commit.is_none())?.value;
+        if answers.iter().any(Result::is_err) {
+            return None;
+        }
+        enrolling.apply(&answers);
+        Some(answers)
+    }
+
+    /// Asks the coordinator of a producer. While the producer's previous transaction ends, waits for a moment.
+    pub async fn enrol(&self, enrolling: &Verification) -> VerificationResults {
+        let deadline = Instant::now() + self.config.retry_max;
+        loop {
+            let mut ended = pin!(self.ended.notified());
+            ended.as_mut().enable();
+            let answers = self.ask(enrolling).await.unwrap_or_else(|code| enrolling.all(Err(code)));
+            if !enrolling.is_early(&answers) || Instant::now() >= deadline {
+                enrolling.apply(&answers);
+                return answers;
+            }
+            tokio::select! {
+                () = ended => {}
+                () = sleep(self.config.retry_backoff) => {}
+            }
+        }
+    }
+
+    async fn ask(&self, enrolling: &Verification) -> Result<VerificationResults, ErrorCode> {
+        match self.coordinator_of(&enrolling.transactional_id) {
+            Some(broker) if broker == self.broker => {
+                let answers = self.ask_here(enrolling)?.committed().await?;
+                let refusals: Vec<ErrorCode> = answers.iter().filter_map(|answer| answer.err()).collect();
+                self.confirm(&enrolling.transactional_id, refusals).await?;
+                Ok(answers)
+            }
+            Some(broker) => self.ask_there(broker, enrolling).await.ok_or(ErrorCode::NETWORK_EXCEPTION),
+            None => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+        }
+    }
+
+    /// Returns the broker that coordinates a transactional id.
+    fn coordinator_of(&self, transactional_id: &str) -> Option<BrokerId> {
+        let index = self.partition_of(transactional_id)?;
+        self.published.load().image().topic(TRANSACTIONS_TOPIC)?.partition(index)?.leader
+    }
+
+    fn ask_here(&self, enrolling: &Verification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
+        let Verification { transactional_id, producer, adds, .. } = enrolling;
+        let shard = self.shard_of(transactional_id)?;
+        if !adds {
+            return shard.read(|state| match state.verify(transactional_id, *producer) {
+                Ok(transaction) => enrolling.verified_by(transaction),
+                Err(code) => enrolling.all(Err(code)),
+            });
+        }
+        shard.check_writable()?;
+        let sender = TransactionSender { transactional_id, producer: *producer, has_own_epochs: true };
+        let ran = shard.run(Uuid::ZERO, |state, step| state.add_partitions(step, &sender, &enrolling.by_topic()))?;
+        Ok(StepOutcome { value: enrolling.all(ran.value), commit: ran.commit })
+    }
+
+    async fn ask_there(&self, broker: BrokerId, enrolling: &Verification) -> Option<VerificationResults> {
+        let partitions = enrolling.by_topic();
+        let topics = partitions.iter().map(|(topic, partitions)| AddPartitionsToTxnTopic {
+            name: topic,
+            partitions: partitions.iter().copied().collect(),
+        });
+        let transaction = AddPartitionsToTxnTransaction {
+            transactional_id: &enrolling.transactional_id,
+            producer_id: enrolling.producer.id.0,
+            producer_epoch: enrolling.producer.epoch.0,
+            verify_only: !enrolling.adds,
+            topics: topics.collect(),
+        };
+        let request = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
+        let frame = self.enrolment_links.of(enrolling.producer.id).call(broker, &request).await?;
+        let response: AddPartitionsToTxnResponse<'_> = frame.read().ok()?;
+        if !response.error_code.is_none() {
+            return Some(enrolling.all(Err(response.error_code)));
+        }
+        let answer = |one: &PartitionToVerify| {
+            let topics =
+                response.results_by_transaction.iter().flat_map(|of| of.topic_results.iter().collect::<Vec<_>>());
+            let mut of_topic = topics.filter(|topic| topic.name == &*one.topic);
+            let index = one.partition.index().0;
+            let found =
+                of_topic.find_map(|topic| topic.results_by_partition.iter().find(|of| of.partition_index == index));
+            match found.map(|found| found.partition_error_code) {
+                Some(ErrorCode::NONE) => Ok(()),
+                Some(code) => Err(code),
+                None => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+            }
+        };
+        Some(enrolling.partitions.iter().map(answer).collect())
+    }
+}
+
+impl Verification {
+    fn by_topic(&self) -> TransactionPartitions {
+        let mut partitions = TransactionPartitions::new();
+        for PartitionToVerify { topic, partition, .. } in &self.partitions {
+            partitions.entry(Arc::clone(topic)).or_default().insert(partition.index().0);
+        }
+        partitions
+    }
+
+    fn all(&self, answer: Result<(), ErrorCode>) -> VerificationResults {
+        vec![answer; self.partitions.len()]
+    }
+
+    fn verified_by(&self, transaction: &Transaction) -> VerificationResults {
+        let has = |one: &PartitionToVerify| transaction.has_partition(&one.topic, one.partition.index().0);
+        self.partitions.iter().map(|one| has(one).then_some(()).ok_or(ErrorCode::TRANSACTION_ABORTABLE)).collect()
+    }
+
+    /// Returns whether the producer has begun its next transaction before the previous one has ended, which is usual.
+    fn is_early(&self, answers: &VerificationResults) -> bool {
+        self.adds && answers.contains(&Err(ErrorCode::CONCURRENT_TRANSACTIONS))
+    }
+
+    fn apply(&self, answers: &VerificationResults) {
+        for (PartitionToVerify { partition, enrolment, .. }, answer) in self.partitions.iter().zip(answers) {
+            if answer.is_ok() {
+                partition.enrol(self.producer.id, *enrolment);
+            }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! Describes the client that sends a fetch: a consumer, or a broker that follows the partitions.
+
+use std::sync::Arc;
+
+use access::{Operation, Resource};
+use host::Clock;
+use record::BrokerId;
+use security::authorization::ClientAuthorization;
+use wire::ErrorCode;
+use wire::messages::fetch::FetchRequest;
+
+use super::limits::READ_COMMITTED;
+use crate::partition::Partition;
+use crate::replication_throttle::ReplicationThrottles;
+
+/// The client that sends a fetch.
+#[derive(Clone, Debug)]
+pub enum FetchClient {
+    /// A consumer, which reads up to the high watermark.
+    Consumer {
+        /// The brokers that are in the consumer's rack, if this node is in another one and consumers should read from the closest
+        /// replica (KIP-392); empty otherwise.
+        nearer: Box<[BrokerId]>,
+        /// `true` when the consumer reads only records of committed transactions (`isolation.level=read_committed`).
+        read_committed: bool,
+        /// The rights of the consumer, which must be allowed to read each topic.
+        rights: ClientAuthorization,
+    },
+    /// A broker that copies the partitions, and reads up to the end of their logs. It has proved that it may.
+    Follower(FollowerBroker),
+    /// A client that reads as a follower, but may not act as a node of the cluster. It gets an error for each partition.
+    Stranger,
+}
+
+/// A broker that follows partitions, as its fetch describes it.
+#[derive(Clone, Debug)]
+pub struct FollowerBroker {
+    /// The id of the broker.
+    pub id: BrokerId,
+    /// The epoch of the broker's registration; -1 if the fetch doesn't say (KIP-903).
+    pub epoch: i64,
+    /// The leader from which the broker copies.
+    pub leader: LeaderSide,
+}
+
+/// The parts of this node, the leader, that the fetches of followers need.
+#[derive(Clone, Debug)]
+pub struct LeaderSide {
+    /// The id of this node.
+    pub id: BrokerId,
+    /// The clock that tells how long followers lag.
+    pub clock: Clock,
+    /// The limits on the copying of throttled replicas (KIP-73).
+    pub throttles: Arc<ReplicationThrottles>,
+}
+
+impl FetchClient {
+    /// Returns the sender of a fetch request, who has these `rights`. `leader` returns the parts of this node that followers need, and
+    /// `nearer` the brokers to which a consumer in the given rack is closer than to this node.
+    pub fn of(
+        version: i16,
+        request: &FetchRequest<'_>,
+        rights: ClientAuthorization,
+        leader: impl FnOnce() -> LeaderSide,
+        nearer: impl FnOnce(&str) -> Box<[BrokerId]>,
+    ) -> FetchClient {
+        if is_from_follower(version, request) {
+            if rights.check(Operation::ClusterAction, Resource::CLUSTER).is_err() {
+                return FetchClient::Stranger;
+            }
+            let state = &request.replica_state;
+            let (id, epoch) =
+                if version < 15 { (request.replica_id, -1) } else { (state.replica_id, state.replica_epoch) };
+            return FetchClient::Follower(FollowerBroker { id: BrokerId(id), epoch, leader: leader() });
+        }
+        let rack = request.rack_id.to_str();
+        let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
+        FetchClient::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, rights }
+    }
+}
+
+impl FetchClient {
+    /// Returns whether the sender may open a fetch session (KIP-227), in which it names a partition only when something has changed.
+    ///
+    /// A follower without a broker epoch may not, because its fetches don't count. So it names all partitions again as soon as it knows
+    /// its epoch, also those without new records.
+    pub fn may_open_session(&self) -> bool {
+        !matches!(self, FetchClient::Follower(FollowerBroker { epoch: -1, .. }))
+    }
+
+    /// Checks that the sender may read the topic `name`.
+    ///
+    /// # Errors
+    /// TOPIC_AUTHORIZATION_FAILED, whether the topic exists or not.
+    #[inline]
+    pub fn check_topic(&self, name: &str) -> Result<(), ErrorCode> {
+        match self {
+            FetchClient::Consumer { rights, .. } => rights.check(Operation::Read, Resource::topic(name)),
+            FetchClient::Follower(_) => Ok(()),
+            FetchClient::Stranger => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+        }
+    }
+
+    /// Counts the bytes of records that a response to this sender has for `partition`.
+    pub fn count_sent(&self, partition: &Partition, bytes: u64) {
+        partition.traffic().fetched(bytes);
+        if let FetchClient::Follower(follower) = self
+            && follower.is_throttled(partition)
+        {
+            follower.leader.throttles.leader.spend(bytes, follower.leader.clock.monotonic());
+        }
+    }
+}
+
+impl FollowerBroker {
+    /// Returns whether `partition` must not send records to this follower now. Replicas in sync are never throttled: they would fall
+    /// out of sync.
+    pub fn must_pause(&self, partition: &Partition) -> bool {
+        let LeaderSide { clock, throttles, .. } = &self.leader;
+        self.is_throttled(partition)
+            && throttles.leader.pause(clock.monotonic()).is_some()
+            && !partition.is_in_sync(self.id)
+    }
+
+    fn is_throttled(&self, partition: &Partition) -> bool {
+        partition.is_throttled_leader(self.leader.id)
+    }
+}
+
+/// Returns whether a follower broker sent the fetch request, rather than a consumer.
+pub fn is_from_follower(version: i16, request: &FetchRequest<'_>) -> bool {
+    let replica_id = if version < 15 { request.replica_id } else { request.replica_state.replica_id };
+    replica_id >= 0
+}

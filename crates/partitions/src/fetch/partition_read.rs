@@ -1,0 +1,525 @@
+//! Reads one partition for a fetch: the client's request for it, and the result of one attempt.
+
+use std::sync::Arc;
+
+use host::FileSlice;
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
+use replica::FollowerFetch;
+use storage::{AbortedTransaction, LogPosition, ReadError, ReadMode, ReadOptions};
+use wire::messages::fetch as messages;
+use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, PartitionData};
+use wire::{ErrorCode, Records};
+
+use super::client::{FetchClient, FollowerBroker};
+use super::limits::FetchLimits;
+use crate::error_codes::{append_failure, read_failure};
+use crate::partition::{Partition, ReadEnd};
+use crate::view::View;
+
+/// The first version of Fetch that names topics by id (KIP-516).
+pub const TOPIC_IDS_FROM: i16 = 13;
+/// The first version of Fetch in which consumers may read from followers (KIP-392).
+const READS_FROM_FOLLOWERS_FROM: i16 = 11;
+
+/// The name or the id of a topic, as the fetch request gives it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum TopicKey {
+    /// The name of the topic, up to version 12 of Fetch.
+    Name(Arc<str>),
+    /// The id of the topic, from version 13 of Fetch on.
+    Id(Uuid),
+}
+
+/// A topic in a fetch request, with the key that the request uses and the name that the broker knows.
+#[derive(Clone)]
+pub struct FetchedTopic {
+    /// The name or id with which the fetch request identifies the topic.
+    pub key: TopicKey,
+    /// The name of the topic; `None` if the request has an id that no topic of the cluster has had. If no topic has the id now,
+    /// the error code for the client depends on this name.
+    name: Option<Arc<str>>,
+}
+
+/// The client's request for one partition in a fetch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PartitionRequest {
+    /// The index of the requested partition in its topic.
+    pub index: PartitionIndex,
+    /// The offset of the first record that the client wants.
+    pub fetch_offset: Offset,
+    max_bytes: i32,
+    /// The leader epoch that the partition has as far as the client knows; -1 if the client doesn't say. If it is not the
+    /// partition's present epoch, the client gets an error (KIP-320).
+    current_leader_epoch: LeaderEpoch,
+    /// The leader epoch of the last record that the client has; negative for none. It shows whether the client's log diverges
+    /// (KIP-595).
+    last_fetched_epoch: LeaderEpoch,
+    /// The end up to which the client reads: that of the log for followers, the high watermark for consumers.
+    pub end: ReadEnd,
+    /// `true` when only the leader may serve the request.
+    needs_leader: bool,
+    /// The first offset of the follower's log; -1 for a consumer.
+    log_start_offset: Offset,
+    /// The high watermark that the follower knows; `None` for clients that don't wait for a higher one.
+    known_high_watermark: Option<Offset>,
+}
+
+/// The options of one attempt to read a partition for a fetch.
+#[derive(Debug, Clone, Copy)]
+pub struct AttemptOptions<'s> {
+    /// The client that sent the fetch.
+    pub sender: &'s FetchClient,
+    /// `true` until a read attempt of this request has succeeded. Only the first one tells the leader how far a follower has got: the
+    /// follower may have removed records since.
+    pub is_first: bool,
+    /// The file position of the first record to return, if an earlier read attempt found it. It saves a lookup in the offset
+    /// index. With `None`, the read makes that lookup.
+    pub position: Option<LogPosition>,
+    /// The most bytes of records to read from the partition.
+    pub max_bytes: u32,
+    /// `true` to return the first batch even if it is larger than `max_bytes`, so that the client gets past it.
+    pub at_least_one_batch: bool,
+    /// The mode of the read: with [`ReadMode::CachedOnly`], it uses only the page cache and never blocks on the disk.
+    pub mode: ReadMode,
+}
+
+/// The result of one attempt to read a partition for a fetch.
+pub struct PartitionRead {
+    /// The error code for the client; `NONE` after a successful read.
+    pub error_code: ErrorCode,
+    /// The end up to which the client may read the partition now, with its file position; `None` after an error.
+    pub end: Option<LogPosition>,
+    /// The high watermark, the offset below which all replicas in sync have the records; -1 after an error.
+    pub high_watermark: Offset,
+    /// The offset below which all transactions have ended; -1 after an error.
+    last_stable_offset: Offset,
+    /// The aborted transactions among the records, which a client that reads committed records skips.
+    aborted: Vec<AbortedTransaction>,
+    /// The first offset of the partition's log; -1 after an error.
+    pub log_start_offset: Offset,
+    /// The file range of the batches to return; `None` when there are none.
+    pub records: Option<FileSlice>,
+    /// The end of the last leader epoch that the client's log shares with the partition's log; `None` unless the logs diverge
+    /// before `fetch_offset` (KIP-595).
+    pub divergence: Option<EpochEndOffset>,
+    /// The broker from which the consumer should read the partition, because it is closer (KIP-392); `None` for this node.
+    preferred_read_replica: Option<BrokerId>,
+    /// `true` when the follower waits for a higher high watermark or log start offset, and there is one.
+    has_offsets: bool,
+    /// `true` when the follower gets no records now because its replica is throttled.
+    is_throttled: bool,
+    /// `true` when the partition was not read because the read would have blocked on the disk.
+    pub needs_disk: bool,
+}
+
+/// The bytes and errors of all partitions that one read attempt of a fetch has read so far. They decide whether the response is
+/// due.
+#[derive(Debug, Default)]
+pub struct ReadTotals {
+    /// The bytes of records that the response would contain.
+    pub bytes: u64,
+    /// The bytes that count towards the `min_bytes` for which the fetch waits: see [`PartitionRead::available`].
+    available: u64,
+    /// `true` when a partition has an error or a diverging log, which the response reports without delay.
+    is_urgent: bool,
+    /// `true` when a follower gets to know a higher high watermark or log start offset.
+    has_offsets: bool,
+}
+
+impl FetchedTopic {
+    /// Looks up a topic that a fetch request names by `name` or, from version 13 on, by `id`.
+    pub fn new(view: &View, version: i16, name: &str, id: Uuid) -> FetchedTopic {
+        if version >= TOPIC_IDS_FROM {
+            let name = view.topic_by_id(id).map(|topic| Arc::clone(&topic.name));
+            return FetchedTopic { key: TopicKey::Id(id), name };
+        }
+        let name = view.topic(name).map_or_else(|| Arc::from(name), |topic| Arc::clone(&topic.name));
+        FetchedTopic { key: TopicKey::Name(Arc::clone(&name)), name: Some(name) }
+    }
+
+    /// Looks up a topic that a fetch request names, by its name or, from version 13 on, by its id. `version` is that of the
+    /// request.
+    pub fn of_request(view: &View, version: i16, topic: &FetchTopic<'_>) -> FetchedTopic {
+        FetchedTopic::new(view, version, topic.topic, topic.topic_id)
+    }
+
+    /// Checks that `sender` may read the topic. An id that no topic has is no secret.
+    ///
+    /// # Errors
+    /// TOPIC_AUTHORIZATION_FAILED, whether the topic exists or not.
+    pub fn check_sender(&self, sender: &FetchClient) -> Result<(), ErrorCode> {
+        self.name.as_deref().map_or(Ok(()), |name| sender.check_topic(name))
+    }
+
+    /// Returns the topic's name for the response; empty when it is unknown.
+    pub fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the topic's id for the response; zero when the fetch uses names.
+    pub fn id(&self) -> Uuid {
+        if let TopicKey::Id(id) = self.key { id } else { Uuid::ZERO }
+    }
+
+    /// Returns the length of the topic's name in bytes, for the estimate of a fetch session's memory.
+    pub fn name_bytes(&self) -> usize {
+        self.name().len()
+    }
+
+    /// Returns the partition that the fetch requests, or the error code for the client if it may not read the partition. Each read
+    /// attempt checks whether this node leads the partition, because that may change while the fetch waits.
+    pub fn partition<'v>(
+        &mut self,
+        view: &'v View,
+        request: &PartitionRequest,
+    ) -> Result<&'v Arc<Partition>, ErrorCode> {
+        let topic = match &self.key {
+            TopicKey::Name(name) => view.topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?,
+            TopicKey::Id(id) => view.topic_by_id(*id).ok_or_else(|| self.missing_id(view, request.index))?,
+        };
+        if self.name.is_none() {
+            self.name = Some(Arc::clone(&topic.name));
+        }
+        let partition = topic.replica(request.index).map_err(|error| error.code)?;
+        request.check_access().map(|()| partition)
+    }
+
+    /// Returns Apache Kafka's error code for a topic id that no topic has. It depends on whether the id was ever known, and on
+    /// whether another topic has its name now.
+    fn missing_id(&self, view: &View, index: PartitionIndex) -> ErrorCode {
+        let Some(name) = &self.name else { return ErrorCode::UNKNOWN_TOPIC_ID };
+        let is_taken = view.topic(name).is_some_and(|topic| topic.replica(index).is_ok());
+        if is_taken { ErrorCode::INCONSISTENT_TOPIC_ID } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
+    }
+}
+
+impl PartitionRequest {
+    /// Converts a partition of a fetch request, which has this version. `is_follower` says that a follower broker sent the request.
+    pub fn new(partition: &FetchPartition, version: i16, is_follower: bool) -> PartitionRequest {
+        PartitionRequest {
+            index: PartitionIndex(partition.partition),
+            fetch_offset: Offset(partition.fetch_offset),
+            max_bytes: partition.partition_max_bytes,
+            // Apache Kafka takes every negative epoch for none.
+            current_leader_epoch: LeaderEpoch(partition.current_leader_epoch).max(LeaderEpoch::NONE),
+            last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
+            end: if is_follower { ReadEnd::LogEnd } else { ReadEnd::HighWatermark },
+            needs_leader: is_follower || version < READS_FROM_FOLLOWERS_FROM,
+            log_start_offset: Offset(partition.log_start_offset),
+            known_high_watermark: Some(Offset(partition.high_watermark))
+                .filter(|known| is_follower && known.0 != i64::MAX),
+        }
+    }
+
+    /// Returns whether the checks of [`FetchedTopic::partition`] have the same result for both requests.
+    pub fn has_same_access(&self, other: &PartitionRequest) -> bool {
+        let checked = |request: &PartitionRequest| (request.end, request.max_bytes < 0);
+        checked(self) == checked(other)
+    }
+
+    /// Returns whether this request may use a file position that was found for `other`. It may not after a change of the leader, which
+    /// may have truncated the log.
+    pub fn shares_positions(&self, other: &PartitionRequest) -> bool {
+        self.current_leader_epoch == other.current_leader_epoch
+    }
+
+    /// Notes that the client learns the offsets in `read`, so that it waits for higher ones from now on.
+    pub fn learned(&mut self, read: &PartitionRead) {
+        if let Some(known) = self.known_high_watermark.as_mut().filter(|_| read.error_code.is_none()) {
+            (*known, self.log_start_offset) = (read.high_watermark, read.log_start_offset);
+        }
+    }
+
+    /// Returns whether a follower waits for these offsets, because it knows lower ones. With them, consumers of the follower see new
+    /// records, and DeleteRecords ends.
+    fn waits_for(&self, high_watermark: Offset, log_start_offset: Offset) -> bool {
+        self.known_high_watermark
+            .is_some_and(|known| high_watermark > known || log_start_offset > self.log_start_offset)
+    }
+
+    /// Returns the most bytes of records that the client takes from the partition in one response.
+    pub fn max_bytes(&self) -> u32 {
+        u32::try_from(self.max_bytes).unwrap_or(0)
+    }
+
+    fn check_access(&self) -> Result<(), ErrorCode> {
+        if self.max_bytes < 0 { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) }
+    }
+
+    /// Checks that `partition` serves this request now: it is in service in the leader epoch that the client knows, and this node leads
+    /// it, unless the client may read from a follower. Returns the error code for the client otherwise.
+    pub fn check_served(&self, partition: &Partition) -> Result<(), ErrorCode> {
+        if partition.is_retired() {
+            return Err(append_failure(&partition.retired_error()).code);
+        }
+        match self.needs_leader {
+            true => partition.check_leader(self.current_leader_epoch),
+            false => partition.check_epoch(self.current_leader_epoch),
+        }
+    }
+
+    /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is the leader epoch
+    /// in which the request was checked.
+    fn note_follower(
+        &self,
+        partition: &Arc<Partition>,
+        follower: &FollowerBroker,
+        epoch: LeaderEpoch,
+        end: LogPosition,
+        options: &AttemptOptions<'_>,
+    ) -> Result<(), FollowerProgressError> {
+        let offset = self.fetch_offset;
+        // Without the client's epoch, nothing says that the log is still the one in which the position was found.
+        let known = options.position.filter(|_| self.current_leader_epoch != LeaderEpoch::NONE);
+        let position = match known.filter(|known| known.offset == offset) {
+            _ if offset == end.offset => end,
+            Some(known) => known,
+            None => partition.reader().position_of(offset, options.mode)?,
+        };
+        let fetch = FollowerFetch {
+            follower: follower.id,
+            broker_epoch: follower.epoch,
+            position,
+            log_start: self.log_start_offset,
+            leader_end: end.offset,
+        };
+        let noted = partition.fetched_by(&fetch, epoch, follower.leader.clock.monotonic());
+        noted.map_err(|error_code| match error_code {
+            // Only a follower that knows this epoch may hope that this node learns of its replica soon.
+            ErrorCode::UNKNOWN_LEADER_EPOCH if self.current_leader_epoch == LeaderEpoch::NONE => {
+                FollowerProgressError::Refused(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+            }
+            other => FollowerProgressError::Refused(other),
+        })
+    }
+
+    /// Returns the end of the last leader epoch that the client's log shares with the partition's; `None` unless the logs diverge
+    /// before `fetch_offset`.
+    fn divergence(&self, partition: &Partition) -> Result<Option<EpochEndOffset>, ErrorCode> {
+        let epoch = self.last_fetched_epoch;
+        if epoch.0 < 0 {
+            return Ok(None);
+        }
+        let end = partition.end_of_epoch(epoch).map_err(|error| append_failure(&error).code)?;
+        let is_in_log = self.fetch_offset >= partition.log_start_offset();
+        let (known, end) = end.filter(|_| is_in_log).ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
+        let diverges = known < epoch || end < self.fetch_offset;
+        Ok(diverges.then_some(EpochEndOffset { epoch: known.0, end_offset: end.0 }))
+    }
+}
+
+/// The reason why the progress of a follower was not noted.
+enum FollowerProgressError {
+    /// The error code for the follower, whose fetch doesn't count.
+    Refused(ErrorCode),
+    /// The error of finding the file position of the follower's offset.
+    Read(ReadError),
+}
+
+impl From<ReadError> for FollowerProgressError {
+    fn from(error: ReadError) -> FollowerProgressError {
+        FollowerProgressError::Read(error)
+    }
+}
+
+impl PartitionRead {
+    /// Reads records from `partition`, from the requested offset up to the end that the client may see. If a follower sent the request,
+    /// notes how far it has got.
+    pub fn new(partition: &Arc<Partition>, request: &PartitionRequest, options: AttemptOptions<'_>) -> PartitionRead {
+        // Loaded before the check, so that no change of the leadership in between goes unnoticed.
+        let epoch = partition.leader_epoch();
+        if let Err(error_code) = request.check_served(partition) {
+            return PartitionRead::failed(error_code);
+        }
+        let divergence = match request.divergence(partition) {
+            Ok(divergence) => divergence,
+            Err(error_code) => return PartitionRead::failed(error_code),
+        };
+        let preferred_read_replica = match options.sender {
+            FetchClient::Consumer { nearer, .. } if !nearer.is_empty() => {
+                partition.closest_of(nearer, request.fetch_offset)
+            }
+            _ => None,
+        };
+        let reads_committed = matches!(options.sender, FetchClient::Consumer { read_committed: true, .. });
+        let end = partition.read_end(if reads_committed { ReadEnd::LastStable } else { request.end });
+        let AttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
+        let (reader, from) = (partition.reader(), request.fetch_offset);
+        let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode };
+        let read = match (&divergence, preferred_read_replica) {
+            (None, None) if reads_committed => reader.read_committed(from, limits).map(Option::unzip),
+            (None, None) => reader.read(from, limits).map(|records| (records, None)),
+            _ => Ok((None, None)),
+        };
+        let (records, aborted) = match read {
+            Ok((records, aborted)) => (records, aborted.unwrap_or_default()),
+            Err(error) => return PartitionRead::unread(&error),
+        };
+        if let FetchClient::Follower(follower) = options.sender
+            && options.is_first
+            && divergence.is_none()
+        {
+            match request.note_follower(partition, follower, epoch, end, &options) {
+                Ok(()) => {}
+                Err(FollowerProgressError::Refused(error_code)) => return PartitionRead::failed(error_code),
+                Err(FollowerProgressError::Read(error)) => return PartitionRead::unread(&error),
+            }
+        }
+        let is_throttled = matches!(options.sender, FetchClient::Follower(follower) if follower.must_pause(partition));
+        let high_watermark = match request.end {
+            ReadEnd::HighWatermark if !reads_committed => end.offset,
+            // Loaded after the progress was noted, because it may have raised the high watermark.
+            _ => partition.high_watermark().offset,
+        };
+        let log_start_offset = partition.log_start_offset();
+        PartitionRead {
+            error_code: ErrorCode::NONE,
+            end: Some(end),
+            high_watermark,
+            last_stable_offset: if reads_committed { end.offset } else { partition.last_stable().offset },
+            aborted,
+            log_start_offset,
+            records: records.filter(|_| !is_throttled),
+            divergence,
+            preferred_read_replica,
+            has_offsets: request.waits_for(high_watermark, log_start_offset),
+            is_throttled,
+            needs_disk: false,
+        }
+    }
+
+    /// Returns the result for a partition whose log refused a read.
+    fn unread(error: &ReadError) -> PartitionRead {
+        match error {
+            ReadError::NotCached => PartitionRead { needs_disk: true, ..PartitionRead::failed(ErrorCode::NONE) },
+            error => PartitionRead::failed(read_failure(error)),
+        }
+    }
+
+    /// Returns the result for a partition that could not be read, with the error code for the client.
+    pub fn failed(error_code: ErrorCode) -> PartitionRead {
+        PartitionRead {
+            error_code,
+            end: None,
+            high_watermark: Offset(-1),
+            last_stable_offset: Offset(-1),
+            aborted: Vec::new(),
+            log_start_offset: Offset(-1),
+            records: None,
+            divergence: None,
+            preferred_read_replica: None,
+            has_offsets: false,
+            is_throttled: false,
+            needs_disk: false,
+        }
+    }
+
+    /// Returns whether the response has something else than records for the client: that of [`PartitionRead::is_urgent`], or the present
+    /// offsets, for which a follower waits.
+    pub fn has_news(&self) -> bool {
+        self.has_offsets || self.is_urgent()
+    }
+
+    /// Returns whether the response may not wait for more records: the partition has an error, the client's log diverges, or the client
+    /// should read elsewhere.
+    fn is_urgent(&self) -> bool {
+        self.preferred_read_replica.is_some() || self.error_code != ErrorCode::NONE || self.divergence.is_some()
+    }
+
+    /// Returns whether the attempt has succeeded in reading the partition.
+    pub fn has_succeeded(&self) -> bool {
+        self.end.is_some()
+    }
+
+    /// Returns the number of bytes of the records that were read.
+    pub fn len(&self) -> u64 {
+        self.records.as_ref().map_or(0, |records| u64::from(records.len))
+    }
+
+    /// Returns the bytes that count against the fetch's `min_bytes`, as Apache Kafka's `DelayedFetch` counts them: everything up
+    /// to the end for the client, also what the response has no room for, but at most the partition's own limit. For an offset below
+    /// the last segment it returns `u64::MAX`, because such a fetch never waits. `max_bytes` is the limit that the partition was
+    /// read with.
+    pub fn available(&self, request: &PartitionRequest, max_bytes: u32) -> u64 {
+        let has_more = |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled;
+        let Some(end) = self.end.filter(has_more) else { return 0 };
+        if request.fetch_offset < end.segment {
+            return u64::MAX;
+        }
+        // Without records in the result, the next batch alone is larger than the limit.
+        let available = self.records.as_ref().map_or(u64::from(max_bytes), |records| {
+            u64::from(end.position).saturating_sub(records.position).min(u64::from(request.max_bytes()))
+        });
+        available.max(self.len())
+    }
+
+    /// Returns the file position from which the client will read next, if the records of this response, or their absence, end where the
+    /// partition does; `None` otherwise.
+    pub fn next_position(&self, fetch_offset: Offset) -> Option<LogPosition> {
+        let is_at_end = |end: &LogPosition| match &self.records {
+            // A read from the last segment on stays in it.
+            Some(records) => {
+                fetch_offset >= end.segment && records.position + u64::from(records.len) == u64::from(end.position)
+            }
+            None => end.offset == fetch_offset,
+        };
+        self.end.filter(is_at_end)
+    }
+
+    /// Returns the partition's part of the response to a fetch.
+    ///
+    /// Clients that read committed records get a list of aborted transactions. Apache Kafka sends the list also with the error for an
+    /// unknown topic or partition.
+    pub fn response(&self, index: PartitionIndex, read_committed: bool) -> PartitionData<'_> {
+        let high_watermark = self.high_watermark.0;
+        let lists_aborted = match self.error_code {
+            ErrorCode::NONE => read_committed,
+            code => matches!(code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID),
+        };
+        // No records leave no hole in the response, so that the holes and the file ranges stay in step.
+        let aborted = self.aborted.iter().map(|aborted| messages::AbortedTransaction {
+            producer_id: aborted.producer_id.0,
+            first_offset: aborted.first_offset.0,
+        });
+        let records = self.records.as_ref().map_or(Records::Bytes(&[]), |slice| Records::Hole(slice.len as usize));
+        PartitionData {
+            partition_index: index.0,
+            error_code: self.error_code,
+            high_watermark,
+            last_stable_offset: self.last_stable_offset.0,
+            log_start_offset: self.log_start_offset.0,
+            diverging_epoch: self.divergence.clone().unwrap_or_default(),
+            aborted_transactions: lists_aborted.then(|| aborted.collect()),
+            preferred_read_replica: self.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
+            records: Some(records),
+            ..Default::default()
+        }
+    }
+}
+
+impl ReadTotals {
+    /// Adds the bytes and the error of one partition's read to the totals of the read attempt. `max_bytes` is the limit that the
+    /// partition was read with.
+    pub fn add(&mut self, request: &PartitionRequest, read: &PartitionRead, max_bytes: u32) {
+        self.bytes += read.len();
+        self.available = self.available.saturating_add(read.available(request, max_bytes));
+        self.is_urgent |= read.is_urgent();
+        self.has_offsets |= read.has_offsets;
+    }
+
+    /// Returns whether the fetch responds before its deadline: at once, or soon with new offsets.
+    pub fn is_response_due(&self, limits: &FetchLimits) -> bool {
+        self.has_offsets || self.is_due_now(limits)
+    }
+
+    /// Returns whether the response has nothing but offsets for a follower. It can then wait for a moment: records that follow soon bring
+    /// the offsets, too.
+    pub fn has_only_offsets(&self, limits: &FetchLimits) -> bool {
+        self.has_offsets && !self.is_due_now(limits)
+    }
+
+    /// Returns whether enough bytes are available, or a partition has an error or a diverging log.
+    fn is_due_now(&self, limits: &FetchLimits) -> bool {
+        self.is_urgent || self.available >= u64::from(limits.min_bytes)
+    }
+}

@@ -1,0 +1,467 @@
+//! Keeps the partitions of one fetch session: the client's request for each, the offsets that it knows, and the partitions that
+//! may have changed.
+//!
+//! A partition is *queued* when the next read attempt has to read it. Otherwise the client knows everything about it, and the
+//! partition adds itself to the [`SessionChanges`] at its next change. Invariant: for every partition that is not queued,
+//! either its registration with the partition's waiters is active, or its number is among the changes.
+//!
+//! Read attempts take the partitions in the order of the queue. A partition that returned records moves to the end, so that one
+//! with many records doesn't delay the others.
+
+use std::collections::{HashMap, VecDeque};
+use std::mem::size_of;
+use std::sync::{Arc, Weak};
+use std::task::Context;
+
+use record::planted::{self, Bug};
+use record::{Offset, PartitionIndex};
+use storage::{LogPosition, ReadMode};
+use wire::ErrorCode;
+use wire::messages::fetch::FetchRequest;
+
+use super::client::{FetchClient, is_from_follower};
+use super::limits::FetchLimits;
+use super::partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TopicKey};
+use crate::partition::{Partition, ReadEnd, SessionChanges, WaiterId};
+use crate::view::View;
+
+/// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need not name
+/// it.
+pub struct NewSessionPartition<'p> {
+    /// The topic of the partition, as the fetch request names it.
+    pub topic: FetchedTopic,
+    /// The client's request for the partition: the offset, the limit and the epochs.
+    pub request: PartitionRequest,
+    /// The partition to read, or the error code that the client gets instead.
+    pub partition: Result<Arc<Partition>, ErrorCode>,
+    /// The partition's part of the first response, from which the client knows the partition's offsets.
+    pub read: &'p PartitionRead,
+}
+
+/// The memory that one partition of a fetch session takes, in bytes. Its registration for changes takes about 64 bytes of it.
+const PARTITION_BYTES: usize = size_of::<SessionPartition>() + 2 * size_of::<(TopicKey, PartitionIndex, u32)>() + 64;
+
+/// The size of a fetch session, which counts against the limits on sessions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SessionSize {
+    /// The number of partitions in the fetch session.
+    pub partitions: usize,
+    /// An upper estimate of the fetch session's memory, in bytes.
+    pub bytes: usize,
+}
+
+/// The partitions of one fetch session. Each partition has a number within the session. Another partition may get the number
+/// after the client has removed the first one.
+#[derive(Default)]
+pub struct SessionPartitions {
+    /// The partitions of the fetch session, indexed by their number within the session; `None` for a free number.
+    by_number: Vec<Option<SessionPartition>>,
+    free_numbers: Vec<u32>,
+    numbers: HashMap<(TopicKey, PartitionIndex), u32>,
+    queue: VecDeque<u32>,
+    /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the session.
+    changes: Arc<SessionChanges>,
+    name_bytes: usize,
+    /// `true` from the arrival of a request until its first complete read attempt. Only then is the client known to be
+    /// alive.
+    is_new_request: bool,
+}
+
+struct SessionPartition {
+    topic: FetchedTopic,
+    request: PartitionRequest,
+    /// The partition, or the error that the client gets instead. The reference is weak, so that an idle fetch session doesn't
+    /// keep the log of a deleted topic.
+    partition: Result<Weak<Partition>, ErrorCode>,
+    known: KnownOffsets,
+    /// The file position at which the partition's next record will be written, if an earlier read attempt reached the end of the
+    /// partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
+    next_position: Option<LogPosition>,
+    /// The registration that reports the partition's next change to the session; `None` when there is none.
+    registration: Option<WaiterId>,
+    is_queued: bool,
+    /// `true` until a read attempt has succeeded for the client's latest request for the partition.
+    is_first: bool,
+}
+
+/// The offsets of a partition that the client knows from earlier responses. A response repeats them only after a change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct KnownOffsets {
+    high_watermark: Offset,
+    log_start_offset: Offset,
+}
+
+/// The result of one attempt to read the partitions of a fetch session that may have changed.
+pub struct SessionRead {
+    parts: Vec<(u32, PartitionRead)>,
+    totals: ReadTotals,
+    /// `true` when the attempt ended at a partition whose read would have blocked on the disk. The next attempt begins with that
+    /// partition.
+    pub needs_disk: bool,
+}
+
+/// One partition's part of the response to a fetch of a session, which contains only changed partitions.
+pub struct PartitionChange {
+    /// The topic of the changed partition.
+    pub topic: FetchedTopic,
+    /// The index of the changed partition in its topic.
+    pub index: PartitionIndex,
+    /// The result of reading the partition: the records, offsets or error that are new for the client.
+    pub read: PartitionRead,
+}
+
+impl SessionRead {
+    /// Returns whether the fetch of the session must respond before its deadline: enough bytes are available, or a partition has
+    /// an error.
+    pub fn is_response_due(&self, limits: &FetchLimits) -> bool {
+        self.totals.is_response_due(limits)
+    }
+
+    /// Returns whether the response has nothing but offsets for a follower, which can wait for a moment.
+    pub fn has_only_offsets(&self, limits: &FetchLimits) -> bool {
+        self.totals.has_only_offsets(limits)
+    }
+}
+
+impl KnownOffsets {
+    /// The offsets for a client that knows none. They differ from those of every partition.
+    const NONE: KnownOffsets = KnownOffsets { high_watermark: Offset(-1), log_start_offset: Offset(-1) };
+
+    /// Returns the offsets that a client knows after a response that contains `read`, the result for the partition. An error
+    /// makes it forget the offsets, so the next response repeats them.
+    fn after(read: &PartitionRead) -> KnownOffsets {
+        match read.error_code {
+            ErrorCode::NONE => {
+                KnownOffsets { high_watermark: read.high_watermark, log_start_offset: read.log_start_offset }
+            }
+            _ => KnownOffsets::NONE,
+        }
+    }
+}
+
+impl SessionPartitions {
+    /// Creates the partitions of a new fetch session from those of the fetch request that opens it.
+    pub fn new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> SessionPartitions {
+        let mut new = SessionPartitions::default();
+        for NewSessionPartition { topic, request, partition, read } in partitions {
+            let partition = partition.as_ref().map(Arc::downgrade).map_err(|code| *code);
+            let number = new.add_or_change(topic, request, partition);
+            let added = new.by_number[number as usize].as_mut().expect("the partition was just added");
+            added.answered(read);
+            added.is_first = !read.has_succeeded();
+            added.next_position = read.next_position(request.fetch_offset);
+            // A follower may have left the in-sync set while its fetch waited. The next read attempt finds that out.
+            let is_follower = request.end == ReadEnd::LogEnd;
+            if added.is_unchanged(read) && added.register(number, &new.changes) && !is_follower {
+                added.is_queued = false;
+            }
+        }
+        // The queue is built last, because a request may name a partition twice.
+        let is_queued =
+            |partition: &Option<SessionPartition>| partition.as_ref().is_some_and(|partition| partition.is_queued);
+        let queued = (0..).zip(&new.by_number).filter(|(_, partition)| is_queued(partition));
+        new.queue = queued.map(|(number, _)| number).collect();
+        new
+    }
+
+    /// Returns whether the fetch session has no partitions.
+    pub fn is_empty(&self) -> bool {
+        self.numbers.is_empty()
+    }
+
+    /// Returns the number of partitions in the fetch session, and the memory that they take.
+    pub fn size(&self) -> SessionSize {
+        let bytes = self.by_number.len() * PARTITION_BYTES + self.name_bytes;
+        SessionSize { partitions: self.numbers.len(), bytes }
+    }
+
+    /// Returns the largest size that a new fetch session with these partitions can have.
+    pub fn size_of_new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> SessionSize {
+        partitions.fold(SessionSize { partitions: 0, bytes: 0 }, |size, partition| SessionSize {
+            partitions: size.partitions + 1,
+            bytes: size.bytes + PARTITION_BYTES + partition.topic.name_bytes(),
+        })
+    }
+
+    /// Applies the changes of a fetch request to the session: first adds or changes partitions, then removes others.
+    pub fn update(&mut self, view: &View, version: i16, request: &FetchRequest<'_>) {
+        let is_follower = is_from_follower(version, request);
+        self.is_new_request = true;
+        for topic in request.topics.iter() {
+            let fetched = FetchedTopic::of_request(view, version, &topic);
+            for partition in topic.partitions.iter() {
+                // The next read attempt finds the partition.
+                let unresolved = Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+                let request = PartitionRequest::new(&partition, version, is_follower);
+                self.add_or_change(fetched.clone(), request, unresolved);
+            }
+        }
+        let mut removed = Vec::new();
+        for topic in request.forgotten_topics_data.iter() {
+            let fetched = FetchedTopic::new(view, version, topic.topic, topic.topic_id);
+            let indexes = topic.partitions.iter().map(PartitionIndex);
+            removed.extend(indexes.filter_map(|index| self.numbers.remove(&(fetched.key.clone(), index))));
+        }
+        self.remove(removed);
+    }
+
+    /// Adds a partition to the session and to its queue for the next read attempt, or replaces the client's request for a
+    /// partition that the session has already. Returns the partition's number within the session.
+    fn add_or_change(
+        &mut self,
+        topic: FetchedTopic,
+        request: PartitionRequest,
+        partition: Result<Weak<Partition>, ErrorCode>,
+    ) -> u32 {
+        let key = (topic.key.clone(), request.index);
+        if let Some(&number) = self.numbers.get(&key) {
+            let known = self.by_number[number as usize].as_mut().expect("`numbers` has only numbers in use");
+            known.change_request(request);
+            enqueue(&mut self.queue, number, known);
+            return number;
+        }
+        self.name_bytes += topic.name_bytes();
+        let added = SessionPartition {
+            topic,
+            request,
+            partition,
+            known: KnownOffsets::NONE,
+            next_position: None,
+            registration: None,
+            is_queued: true,
+            is_first: true,
+        };
+        let number = self.free_numbers.pop().unwrap_or_else(|| {
+            self.by_number.push(None);
+            u32::try_from(self.by_number.len() - 1).expect("the memory of a session is bounded")
+        });
+        self.by_number[number as usize] = Some(added);
+        self.numbers.insert(key, number);
+        self.queue.push_back(number);
+        number
+    }
+
+    fn remove(&mut self, numbers: Vec<u32>) {
+        if numbers.is_empty() {
+            return;
+        }
+        for &number in &numbers {
+            if let Some(mut removed) = self.by_number[number as usize].take() {
+                removed.withdraw();
+                self.name_bytes -= removed.topic.name_bytes().min(self.name_bytes);
+            }
+        }
+        self.queue.retain(|&number| self.by_number[number as usize].is_some());
+        // Takes the removed partitions out of `changes`, before other partitions get their numbers.
+        self.enqueue_changed();
+        self.free_numbers.extend(numbers);
+    }
+
+    /// Adds the partitions that have reported a change to the queue for the next read attempt.
+    fn enqueue_changed(&mut self) {
+        for number in self.changes.take() {
+            if let Some(changed) = &mut self.by_number[number as usize] {
+                changed.registration = None;
+                enqueue(&mut self.queue, number, changed);
+            }
+        }
+    }
+
+    /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition leaves the
+    /// queue if it will report its next change.
+    pub fn read(&mut self, view: &View, sender: &FetchClient, limits: &FetchLimits, mode: ReadMode) -> SessionRead {
+        self.enqueue_changed();
+        let parts = Vec::with_capacity(self.queue.len());
+        let mut result = SessionRead { parts, totals: ReadTotals::default(), needs_disk: false };
+        for _ in 0..self.queue.len() {
+            let Some(number) = self.queue.pop_front() else { break };
+            let Some(queued) = &mut self.by_number[number as usize] else { continue };
+            let max_bytes = limits.remaining(result.totals.bytes, queued.request.max_bytes());
+            // Each request of a session repeats the offsets that it doesn't change.
+            queued.is_first = queued.is_first || self.is_new_request && queued.is_awaited(sender);
+            let read = queued.read(view, sender, max_bytes, result.totals.bytes == 0, mode);
+            if read.needs_disk {
+                self.queue.push_front(number);
+                result.needs_disk = true;
+                break;
+            }
+            if queued.registration.is_some() && queued.is_unchanged(&read) && !queued.is_awaited(sender) {
+                queued.is_queued = false;
+                continue;
+            }
+            self.queue.push_back(number);
+            result.totals.add(&queued.request, &read, max_bytes);
+            result.parts.push((number, read));
+        }
+        self.is_new_request &= result.needs_disk;
+        result
+    }
+
+    /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be sent in the
+    /// response to `sender`. Records that the client knows their offsets from now on.
+    pub fn take_changes(&mut self, result: SessionRead, sender: &FetchClient) -> Vec<PartitionChange> {
+        let mut changes = Vec::new();
+        let mut with_records = Vec::new();
+        self.queue.clear();
+        for (number, read) in result.parts {
+            let Some(queued) = &mut self.by_number[number as usize] else { continue };
+            let is_changed = read.records.is_some() || read.has_news() || KnownOffsets::after(&read) != queued.known;
+            queued.answered(&read);
+            match &read.records {
+                Some(records) => {
+                    queued.count_sent(sender, records.len.into());
+                    with_records.push(number);
+                }
+                None if queued.is_unchanged(&read)
+                    && queued.register(number, &self.changes)
+                    && !queued.is_awaited(sender) =>
+                {
+                    queued.is_queued = false
+                }
+                None => self.queue.push_back(number),
+            }
+            if is_changed {
+                changes.push(PartitionChange { topic: queued.topic.clone(), index: queued.request.index, read });
+            }
+        }
+        self.queue.extend(with_records);
+        changes
+    }
+
+    /// Registers the task of `cx`, which the next change of any partition of the session wakes. The caller must read again
+    /// afterwards, because a partition may have changed before.
+    pub fn register(&mut self, cx: &Context<'_>) {
+        self.changes.wake_on_change(cx);
+        // A partition that has reported a change lost its registration and gets a new one. Later reports wake the task.
+        self.enqueue_changed();
+        for &number in &self.queue {
+            if let Some(queued) = &mut self.by_number[number as usize] {
+                queued.register(number, &self.changes);
+            }
+        }
+    }
+}
+
+impl Drop for SessionPartitions {
+    fn drop(&mut self) {
+        self.by_number.iter_mut().flatten().for_each(SessionPartition::withdraw);
+    }
+}
+
+fn enqueue(queue: &mut VecDeque<u32>, number: u32, partition: &mut SessionPartition) {
+    if !std::mem::replace(&mut partition.is_queued, true) {
+        queue.push_back(number);
+    }
+}
+
+impl SessionPartition {
+    fn change_request(&mut self, request: PartitionRequest) {
+        let is_right =
+            |position: &LogPosition| position.offset == request.fetch_offset && request.shares_positions(&self.request);
+        self.next_position = self.next_position.filter(is_right);
+        self.is_first = true;
+        if !self.request.has_same_access(&request) {
+            // The next read attempt checks the access again.
+            self.withdraw();
+            self.partition = Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        }
+        self.request = request;
+    }
+
+    /// Returns the partition, or the error code for the client. A partition that was missing or is retired is looked up in the
+    /// view again.
+    fn partition(&mut self, view: &View) -> Result<Arc<Partition>, ErrorCode> {
+        let known = self.partition.as_ref().ok().and_then(Weak::upgrade).filter(|partition| !partition.is_retired());
+        if let Some(partition) = known {
+            return Ok(partition);
+        }
+        // A partition that retires ends all registrations.
+        (self.registration, self.next_position) = (None, None);
+        // The one in its place may not know how far a follower has got, and an idle follower doesn't say it again.
+        self.is_first |= !planted::is(Bug::MovedLogsForgetFollowers);
+        let found = self.topic.partition(view, &self.request).map(Arc::clone);
+        self.partition = found.as_ref().map(Arc::downgrade).map_err(|code| *code);
+        found
+    }
+
+    fn read(
+        &mut self,
+        view: &View,
+        sender: &FetchClient,
+        max_bytes: u32,
+        at_least_one_batch: bool,
+        mode: ReadMode,
+    ) -> PartitionRead {
+        match self.topic.check_sender(sender).and_then(|()| self.partition(view)) {
+            Ok(partition) => {
+                let (is_first, position) = (self.is_first, self.next_position);
+                let options = AttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+                let read = PartitionRead::new(&partition, &self.request, options);
+                self.next_position = read.next_position(self.request.fetch_offset);
+                self.is_first &= !read.has_succeeded();
+                read
+            }
+            Err(code) => PartitionRead::failed(code),
+        }
+    }
+
+    /// Returns whether `sender` is a follower whose next request the partition must hear of, even if it has all
+    /// records.
+    fn is_awaited(&self, sender: &FetchClient) -> bool {
+        let FetchClient::Follower(follower) = sender else { return false };
+        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.awaits_fetch(follower.id))
+    }
+
+    /// Notes what the client learns from a response that contains `read`.
+    fn answered(&mut self, read: &PartitionRead) {
+        self.known = KnownOffsets::after(read);
+        self.request.learned(read);
+    }
+
+    /// Returns whether the client has all records up to `end`.
+    fn has_all_up_to(&self, end: LogPosition) -> bool {
+        end.offset <= self.request.fetch_offset
+    }
+
+    /// Returns whether the response can leave the partition out: `read` has nothing that the client doesn't know, and the client
+    /// has all records.
+    fn is_unchanged(&self, read: &PartitionRead) -> bool {
+        let has_all_records = read.end.is_some_and(|end| self.has_all_up_to(end));
+        !read.has_news() && read.records.is_none() && has_all_records && KnownOffsets::after(read) == self.known
+    }
+
+    /// Registers the session for the partition's next change, unless it is registered already. Returns whether the client still
+    /// knows the partition's offsets: if so, `changes` gets every later change.
+    fn register(&mut self, number: u32, changes: &Arc<SessionChanges>) -> bool {
+        let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) else { return false };
+        let end = self.request.end;
+        if self.registration.is_none() {
+            let Some(waiters) = partition.waiters(end) else { return false };
+            self.registration = Some(waiters.register_session(partition.read_end(end).offset, changes, number));
+        }
+        let now = KnownOffsets {
+            high_watermark: partition.high_watermark().offset,
+            log_start_offset: partition.log_start_offset(),
+        };
+        let has_all_records = self.has_all_up_to(partition.read_end(end));
+        has_all_records && now == self.known && self.request.check_served(&partition).is_ok()
+    }
+
+    fn count_sent(&self, sender: &FetchClient, bytes: u64) {
+        if let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) {
+            sender.count_sent(&partition, bytes);
+        }
+    }
+
+    fn withdraw(&mut self) {
+        if let (Some(registration), Ok(partition)) = (self.registration.take(), &self.partition)
+            && let Some(partition) = partition.upgrade()
+            && let Some(waiters) = partition.waiters(self.request.end)
+        {
+            waiters.withdraw(registration);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

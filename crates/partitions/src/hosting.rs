@@ -1,0 +1,662 @@
+//! Opens a log for each partition of which the cluster metadata assigns a replica to this node, applies changes of leaders, and
+//! takes the logs of deleted topics and of replicas that have moved to other brokers out of service.
+
+mod log_dir_move;
+mod log_opener;
+mod logs_open;
+mod replica_integrity;
+mod stray_logs;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use config::{ThrottledRates, TopicConfig, cordon, in_force};
+use host::Pool;
+use metadata::{Configs, Image, Topic};
+use record::{BrokerId, PartitionIndex, Uuid};
+use storage::{DirContents, Leftover, LeftoverKind, Log, LogDir, MoveResult, SyncedTopics};
+
+use crate::internal_topics::is_internal;
+use crate::log_dirs::{DuplicateLogError, ListedLogs, LogDirs, Trash, in_parallel};
+use crate::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicSettings};
+use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
+use crate::replication_throttle::ReplicationThrottles;
+use crate::view::{HostedPartition, HostedTopic, View};
+pub use log_dir_move::{FinishedCopy, LogDirMove};
+pub use log_opener::LogOpener;
+use log_opener::{LogUnavailable, NeededLog};
+pub use logs_open::LogsOpen;
+pub use replica_integrity::{DoubtfulReplicas, ReplicaIntegrity};
+pub use stray_logs::KnownTopics;
+use stray_logs::LogOwner;
+
+/// The parts of a node that replicate its partitions.
+pub struct ReplicationParts {
+    /// The threads that copy partitions from other brokers.
+    pub followers: ReplicaFetchers,
+    /// The queue of partitions whose in-sync set should change.
+    pub alterations: IsrChangeQueue<Partition>,
+    /// The limits on the copying of throttled replicas.
+    pub throttles: Arc<ReplicationThrottles>,
+    /// The limits from the configuration file, which stored configs override.
+    pub rates: ThrottledRates,
+}
+
+/// The part of the control thread that opens the logs of this node's partitions, and takes them out of service.
+pub struct HostedLogs {
+    opener: LogOpener,
+    broker: BrokerId,
+    /// The topic settings from the configuration file. They apply to topics that do not set a key themselves.
+    static_defaults: TopicConfig,
+    /// The topic settings that apply to topics without own values: the configuration file, overridden by changes at run time.
+    defaults: TopicConfig,
+    /// The value of `cordoned.log.dirs` from the configuration file: the log directories that take no new partitions.
+    static_cordoned: Vec<String>,
+    /// The threads that flush logs: a pool for each log directory, so that a slow disk delays only its own logs. They end when
+    /// all logs are closed and this value is dropped.
+    flush_pools: Vec<Arc<Pool>>,
+    /// The queues of logs to flush to disk, one for each log directory.
+    flush_queues: Vec<FlushQueue<Partition>>,
+    replication: ReplicationParts,
+    trash: Trash,
+    /// `true` once [`HostedLogs::compare_with_metadata`] has sorted the logs on disk. No log may be opened before.
+    is_compared: bool,
+    /// `true` once the partitions that existed at the start are open. Partitions that come later are new and have no log yet.
+    is_started: bool,
+    /// The logs on disk that [`HostedLogs::compare_with_metadata`] has found, for the first [`HostedLogs::open`], which then need not
+    /// search for them.
+    listed: ListedLogs,
+}
+
+impl HostedLogs {
+    /// Creates the part of the control thread that opens the logs of `broker`; no log is open yet. `defaults` and `cordoned` come
+    /// from the configuration file. `flush_pools` has a pool for each log directory.
+    pub fn new(
+        opener: LogOpener,
+        broker: BrokerId,
+        defaults: TopicConfig,
+        cordoned: Vec<String>,
+        flush_pools: Vec<Arc<Pool>>,
+        trash: Trash,
+        replication: ReplicationParts,
+    ) -> HostedLogs {
+        let queue = |pool| FlushQueue::new(pool, Arc::clone(&opener.metrics), Partition::flush);
+        let flush_queues = flush_pools.iter().map(queue).collect();
+        HostedLogs {
+            opener,
+            broker,
+            static_defaults: defaults.clone(),
+            defaults,
+            static_cordoned: cordoned,
+            flush_pools,
+            flush_queues,
+            replication,
+            trash,
+            is_compared: false,
+            is_started: false,
+            listed: ListedLogs::default(),
+        }
+    }
+
+    /// Compares the logs on disk with the metadata: removes logs of deleted topics and of partitions that have moved to other
+    /// brokers, renames logs that belong to no partition, and restores logs that an earlier start renamed and whose topic exists
+    /// again. Must run before the first [`HostedLogs::open`], which then need not list the directories again. Before this, a start has changed
+    /// nothing in the log directories, so that it can be given up without any trace.
+    ///
+    /// # Errors
+    /// A log lies in two directories, and neither is known to be the older one.
+    pub fn compare_with_metadata(&mut self, known: &KnownTopics<'_>, now: Duration) -> Result<(), DuplicateLogError> {
+        let dirs = Arc::clone(&self.opener.dirs);
+        for (_, dir) in dirs.working() {
+            // An error fails the directory, whose partitions are offline then.
+            let _ = dir.begin_session();
+        }
+        let mut listed = ListedLogs(dirs.all().iter().map(|_| Vec::new()).collect());
+        let mut leftovers = Vec::new();
+        for (index, dir) in dirs.working() {
+            let mut beside_logs = Vec::new();
+            match self.sort_logs(dir, known, &mut beside_logs) {
+                Ok(logs) => listed.0[index] = logs,
+                Err(error) => {
+                    let dir = dir.path().display();
+                    tracing::error!(
+                        %dir,
+                        %error,
+                        "cannot read the log directory to compare its logs with the cluster metadata; the next start \
+                         tries again"
+                    );
+                }
+            }
+            leftovers.extend(beside_logs.into_iter().map(|leftover| (index, leftover)));
+        }
+        let older = dirs.resolve_duplicates()?;
+        // Renaming the older logs has made the list outdated.
+        self.listed = if older.is_empty() { listed } else { ListedLogs::default() };
+        leftovers.extend(older);
+        let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
+        self.opener.metrics.stray_logs.store(strays as u64, Ordering::Relaxed);
+        removed.into_iter().for_each(|path| self.trash.add(path, now));
+        self.is_compared = true;
+        Ok(())
+    }
+
+    /// Returns the names of the logs in `dir` that belong to partitions, with their topic ids. Renames all other logs, and adds
+    /// them to `leftovers`, together with the deleted logs, unfinished copies and strays that the directory had before.
+    fn sort_logs(
+        &self,
+        dir: &LogDir,
+        known: &KnownTopics<'_>,
+        leftovers: &mut Vec<Leftover>,
+    ) -> std::io::Result<Vec<(String, Uuid)>> {
+        let DirContents { logs, leftovers: found } = dir.contents()?;
+        leftovers.extend(found);
+        let ids = dir.settled_topic_ids(&logs, |id| known.contains(id), self.opener.threads);
+        let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());
+        for (name, id) in logs.iter().zip(ids) {
+            let Some(id) = id? else {
+                // The log belongs to the partition of its name. If that is gone, a crash has interrupted the creation of the log.
+                if !known.hosts(name) && dir.has_no_segment(name)? {
+                    gone.push(name.as_str());
+                }
+                continue;
+            };
+            match known.owner(name, id) {
+                LogOwner::Partition => served.push((name.clone(), id)),
+                LogOwner::DeletedTopic | LogOwner::OtherBrokers => gone.push(name.as_str()),
+                LogOwner::Unknown => strays.push(name.as_str()),
+            }
+        }
+        if !gone.is_empty() {
+            let dir = dir.path().display();
+            tracing::info!(
+                logs = gone.len(),
+                %dir,
+                "removing the logs of deleted topics and of partitions that have moved to other brokers"
+            );
+        }
+        leftovers.extend(dir.set_all_aside(&gone, LeftoverKind::Deleted)?);
+        leftovers.extend(dir.set_all_aside(&strays, LeftoverKind::Stray)?);
+        Ok(served)
+    }
+
+    /// Replaces the log of a partition by its copy in another log directory. Returns the topic with the partition in its new
+    /// directory; `None` when the move was cancelled, or the partition is no longer open in `view`, the present view of the
+    /// cluster.
+    pub fn replace_log(&mut self, view: &View, finished: FinishedCopy, now: Duration) -> Option<HostedTopic> {
+        let FinishedCopy { partition_move, copy, truncations } = finished;
+        let (partition, index) = (&partition_move.partition, partition_move.partition.index());
+        let hosted = view.topic_by_id(partition_move.topic_id).filter(|_| partition_move.is_wanted());
+        let is_open =
+            |hosted: &&HostedTopic| hosted.open_partition(index).is_some_and(|one| Arc::ptr_eq(one, partition));
+        let topic = view.image().topic_by_id(partition_move.topic_id);
+        let (Some(hosted), Some(topic)) = (hosted.filter(is_open), topic) else {
+            copy.abandon();
+            return None;
+        };
+        let Some(log) = partition.retire_to_move() else {
+            tracing::error!(
+                topic = &*hosted.name,
+                partition = index.0,
+                "the partition cannot be moved to another log directory: its log is out of service since an append \
+                 to it panicked"
+            );
+            copy.abandon();
+            return None;
+        };
+        let settings = TopicSettings::new(self.topic_config(topic));
+        let MoveResult { log, error, set_aside } = if partition.truncations() == truncations {
+            copy.replace_log(log, settings.log())
+        } else {
+            // The copy has records that the leader doesn't have.
+            copy.abandon();
+            let error = io::Error::other("its leader has changed the end of its log in the last moment");
+            MoveResult { log: Ok(log), error: Some(error), set_aside: None }
+        };
+        if let Some(path) = set_aside {
+            self.trash.add(path, now + partition.file_delete_delay());
+        }
+        match error {
+            Some(error) => {
+                tracing::error!(
+                    topic = &*hosted.name,
+                    partition = index.0,
+                    %error,
+                    "the partition cannot be moved to another log directory"
+                );
+            }
+            None => tracing::info!(
+                topic = &*hosted.name,
+                partition = index.0,
+                "the partition was moved to another log directory"
+            ),
+        }
+        let (_, metadata) =
+            topic.partitions().find(|(one, _)| *one == index).expect("the metadata has every partition of the view");
+        let next =
+            self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailable::from), Some(partition));
+        let replaced = |one: &HostedPartition| match one {
+            HostedPartition::Open(one) if Arc::ptr_eq(one, partition) => next.clone(),
+            other => other.clone(),
+        };
+        let partitions = hosted.partitions.iter().map(replaced).collect();
+        Some(HostedTopic { name: Arc::clone(&hosted.name), id: hosted.id, partitions })
+    }
+
+    /// Opens the replicas that `image`, the newest cluster metadata, assigns to this node and that are not open in `view`, which
+    /// request handlers use. Returns the topics that are new or whose replicas have changed, for the next view. Partitions that are
+    /// open stay as they are.
+    ///
+    /// # Panics
+    /// [`HostedLogs::compare_with_metadata`] has not run. An older image could name another topic than the log on disk belongs to, and
+    /// the log would be taken for a stray.
+    pub fn open(&mut self, view: &View, image: &Image) -> Vec<HostedTopic> {
+        assert!(self.is_compared, "the logs on disk are compared with the metadata before one is opened");
+        let topics = image.topics().iter().map(|topic| (topic, view.topic_by_id(topic.id)));
+        let is_complete = |topic: &Arc<Topic>, hosted| is_unchanged(view, topic) || self.hosts_all(hosted, topic);
+        let lacks = topics.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| is_complete(topic, hosted)));
+        let lacks = lacks.map(|(topic, hosted)| (&**topic, hosted)).collect();
+        let is_new = self.is_started;
+        let listed = std::mem::take(&mut self.listed);
+        let opened = self.open_topics(view, lacks, is_new, &listed);
+        self.is_started = true;
+        opened
+    }
+
+    /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this node, open or
+    /// not.
+    fn hosts_all(&self, hosted: &HostedTopic, topic: &Topic) -> bool {
+        let is_here = hosted.partitions.iter().map(|one| !matches!(one, HostedPartition::Elsewhere));
+        is_here.eq(topic.partitions.iter().map(|partition| self.has_replica(partition)))
+    }
+
+    fn has_replica(&self, partition: &metadata::Partition) -> bool {
+        partition.replicas.contains(&self.broker)
+    }
+
+    /// Applies the leaders, epochs and replicas in `next`, the view that was just published in place of `before`, to the open partitions,
+    /// and has this node copy those that other brokers lead. Wakes the requests that wait for a partition with a new leader; they find
+    /// the leader's address in `next`. Looks only at partitions of topics that have changed.
+    pub fn follow_leaders(&self, before: &View, next: &View) {
+        let mut followed = Vec::new();
+        for hosted in next.topics() {
+            let known = before.topic_by_id(hosted.id);
+            let Some(topic) = next.image().topic_by_id(hosted.id) else { continue };
+            if is_unchanged(before, topic) && known.is_some_and(|known| std::ptr::eq(known, &**hosted)) {
+                continue;
+            }
+            let metadata_before = before.image().topic_by_id(hosted.id);
+            for partition in hosted.open_partitions() {
+                let index = partition.index();
+                let Some(metadata) = topic.partition(index) else { continue };
+                let open_before = known.and_then(|known| known.open_partition(index));
+                let before = metadata_before.filter(|_| open_before.is_some()).and_then(|topic| topic.partition(index));
+                let earlier = before.filter(|_| open_before.is_some_and(|open| Arc::ptr_eq(open, partition)));
+                if earlier == Some(metadata) {
+                    continue;
+                }
+                let is_new_epoch = |before: &metadata::Partition| before.leader_epoch != metadata.leader_epoch;
+                partition.count_like_controllers(metadata, next.image());
+                partition.follow(metadata, self.broker, self.opener.clock.monotonic());
+                // The leader may know the end of a log that has only moved to another directory, and relies on it for the whole epoch.
+                if before.is_none_or(is_new_epoch) {
+                    let due = self.opener.clock.monotonic() + partition.file_delete_delay();
+                    let damaged = partition.drop_damage(metadata, self.broker);
+                    damaged.into_iter().for_each(|path| self.trash.add(path, due));
+                }
+                if earlier.is_none_or(is_new_epoch) {
+                    let leader = metadata.leader.filter(|leader| *leader != self.broker);
+                    let copied =
+                        |leader| FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch);
+                    followed.extend(leader.map(copied));
+                }
+            }
+        }
+        self.replication.followers.follow(followed);
+    }
+
+    /// Tries again to open partitions that could not be opened before, for example for lack of file descriptors or disk space.
+    /// Returns the topics of these partitions for the next view of the cluster.
+    pub fn open_offline(&mut self, view: &View) -> Vec<HostedTopic> {
+        if self.opener.dirs.working().next().is_none() {
+            return Vec::new();
+        }
+        let offline = view.topics().filter(|topic| topic.has_offline());
+        let metadata_of = |hosted: &'_ Arc<HostedTopic>| view.image().topic_by_id(hosted.id).map(Arc::clone);
+        let topics: Vec<_> = offline.filter_map(|hosted| Some((metadata_of(hosted)?, Arc::clone(hosted)))).collect();
+        let topics = topics.iter().map(|(topic, hosted)| (&**topic, Some(&**hosted))).collect();
+        self.open_topics(view, topics, false, &ListedLogs::default())
+    }
+
+    /// Opens those replicas of this node in `topics` that are not open yet. Each topic comes with its partitions in `view`, the view
+    /// of the cluster that request handlers use, or with `None` if `view` lacks the topic. With `is_new`, the replicas that `view`
+    /// lacks were assigned to this node just now, so they have no logs yet.
+    fn open_topics(
+        &self,
+        view: &View,
+        topics: Vec<(&Topic, Option<&HostedTopic>)>,
+        is_new: bool,
+        listed: &ListedLogs,
+    ) -> Vec<HostedTopic> {
+        let settings: Vec<_> = topics.iter().map(|(topic, _)| TopicSettings::new(self.topic_config(topic))).collect();
+        // A replica that has moved to other brokers is retired.
+        let open_partition = |hosted: Option<&HostedTopic>, index| {
+            hosted.and_then(|hosted| hosted.open_partition(index)).filter(|partition| !partition.is_retired()).cloned()
+        };
+        let mut needed = Vec::new();
+        for ((topic, hosted), settings) in topics.iter().zip(&settings) {
+            let here = topic.partitions().filter(|(_, partition)| self.has_replica(partition));
+            let closed = here.filter(|(index, _)| open_partition(*hosted, *index).is_none());
+            needed.extend(closed.map(|(index, _)| NeededLog {
+                name: log_name(&topic.name, index),
+                topic_id: topic.id,
+                config: Arc::clone(settings.log()),
+                is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
+            }));
+        }
+        let mut logs = self.opener.open_all(needed, self.log_counts(view), listed).into_iter();
+        let mut open = |topic: &Topic, hosted: Option<&HostedTopic>, settings: &Arc<TopicSettings>| {
+            let partition = |(index, partition): (PartitionIndex, &metadata::Partition)| {
+                if let Some(open) = open_partition(hosted, index) {
+                    return HostedPartition::Open(open);
+                }
+                if !self.has_replica(partition) {
+                    return HostedPartition::Elsewhere;
+                }
+                let log = logs.next().expect("the opener returns one result for each needed log");
+                self.partition(topic, index, partition, settings, log, None)
+            };
+            let partitions = topic.partitions().map(partition).collect();
+            HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions }
+        };
+        topics.iter().zip(&settings).map(|((topic, hosted), settings)| open(topic, *hosted, settings)).collect()
+    }
+
+    /// Returns the number of open logs in each log directory, to choose the one for a new log.
+    fn log_counts(&self, view: &View) -> Vec<usize> {
+        let dirs = &self.opener.dirs;
+        let mut counts = vec![0; dirs.all().len()];
+        if counts.len() == 1 {
+            // The numbers only matter for the choice between directories, and counting many partitions takes time.
+            return counts;
+        }
+        let open = view.topics().flat_map(|topic| topic.open_partitions());
+        open.for_each(|partition| counts[dirs.index_of(partition.dir())] += 1);
+        counts
+    }
+
+    /// Puts an opened log in service as a partition. Logs the error when the log could not be opened; the partition is offline then.
+    /// `moved` is the partition that had the log in another log directory until now.
+    fn partition(
+        &self,
+        topic: &Topic,
+        index: PartitionIndex,
+        partition: &metadata::Partition,
+        settings: &Arc<TopicSettings>,
+        log: Result<Log, LogUnavailable>,
+        moved: Option<&Partition>,
+    ) -> HostedPartition {
+        let log = log.inspect_err(|error| match error {
+            // The start has logged this error already. Later attempts repeat it every 30 s.
+            LogUnavailable::Missing if self.is_started => {}
+            _ => {
+                tracing::error!(
+                    topic = &*topic.name,
+                    partition = index.0,
+                    %error,
+                    "the partition is offline because its log cannot be opened; the broker tries again every 30 s"
+                );
+            }
+        });
+        let open = |log: Log| {
+            let flush_queue = self.flush_queues[self.opener.dirs.index_of(log.dir())].clone();
+            let alterations = self.replication.alterations.clone();
+            let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
+            let open = Arc::new(open);
+            moved.into_iter().for_each(|moved| open.continue_from(moved));
+            open.follow(partition, self.broker, self.opener.clock.monotonic());
+            HostedPartition::Open(open)
+        };
+        log.map_or(HostedPartition::Offline, open)
+    }
+
+    /// Makes the records durable that the node recovered at its start, with one sync of the filesystem for each log directory.
+    /// Clients use the logs meanwhile. If the sync fails, the next checkpoint flushes each log.
+    pub fn flush_recovered(&self, view: &View) {
+        for (at, dir) in self.opener.dirs.working() {
+            let partitions = view.topics().flat_map(|topic| topic.open_partitions());
+            let here = partitions.filter(|partition| Arc::ptr_eq(partition.dir(), dir));
+            let begun = here.filter_map(|partition| Some((Arc::clone(partition), partition.begin_common_flush()?)));
+            let begun: Vec<_> = begun.collect();
+            if begun.is_empty() {
+                continue;
+            }
+            let dir = Arc::clone(dir);
+            self.flush_pools[at].run(Box::new(move || match dir.sync_all() {
+                Ok(()) => begun.into_iter().for_each(|(partition, flush)| partition.end_flush(flush)),
+                Err(error) => {
+                    tracing::warn!(
+                        %error,
+                        "the recovered records could not be synced to the disk at once; each log is flushed later"
+                    );
+                }
+            }));
+        }
+    }
+
+    /// Applies the topic settings and cordoned directories of the metadata `image` to the open partitions of `view`. Returns
+    /// whether the settings of any partition changed.
+    pub fn configure(&mut self, view: &View, image: &Image) -> bool {
+        let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordon::KEY));
+        let entries = own.map_or_else(|| self.static_cordoned.clone(), cordon::entries);
+        self.opener.dirs.cordon(&entries);
+        let ReplicationParts { throttles, rates, .. } = &self.replication;
+        throttles.set_rates(in_force::throttled_rates(*rates, image, self.broker));
+        let defaults = self.defaults_of(image);
+        let defaults_changed = defaults != self.defaults;
+        self.defaults = defaults;
+        let mut changed = false;
+        for hosted in view.topics() {
+            let (Some(topic), Some(before)) = (image.topic_by_id(hosted.id), view.image().topic_by_id(hosted.id))
+            else {
+                continue;
+            };
+            if defaults_changed || topic.configs != before.configs {
+                let settings = TopicSettings::new(self.topic_config(topic));
+                hosted.open_partitions().for_each(|partition| partition.set_config(Arc::clone(&settings)));
+                changed = true;
+            }
+        }
+        changed
+    }
+
+    /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns no topics in a cluster of one
+    /// broker, whose logs are never compared.
+    pub fn synced_topics(&self, image: &Image) -> SyncedTopics {
+        const KEY: &str = "flush.messages";
+        if image.brokers().nth(1).is_none() {
+            return SyncedTopics::default();
+        }
+        let by_default = self.defaults_of(image).log_config().flush_messages == 1;
+        let own = |topic: &Topic| Some(topic.configs.value(KEY)?.trim().parse() == Ok(1));
+        let exceptions = image.topics().iter().filter(|topic| own(topic).is_some_and(|own| own != by_default));
+        SyncedTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
+    }
+
+    /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of all
+    /// brokers, overridden by those of this broker.
+    fn defaults_of(&self, image: &Image) -> TopicConfig {
+        let own = image.broker_configs(self.broker).map(|configs| &**configs);
+        let defaults = in_force::topic_defaults(&self.static_defaults, pairs(image.default_broker_configs()));
+        own.map_or(defaults.clone(), |own| in_force::topic_defaults(&defaults, pairs(own)))
+    }
+
+    /// Returns the settings of a topic: its own values, and the defaults for all other keys.
+    fn topic_config(&self, topic: &Topic) -> TopicConfig {
+        let (mut config, invalid) = self.defaults.with_stored(pairs(&topic.configs));
+        // The records of consumer groups never expire, whoever created `__consumer_offsets` and with whatever configs.
+        config.cleanup.deletes &= !is_internal(&topic.name);
+        for reason in invalid {
+            tracing::warn!(
+                topic = &*topic.name,
+                reason,
+                "this version does not understand a stored config of the topic"
+            );
+        }
+        config
+    }
+
+    /// Takes partitions in `view` out of service that this node no longer hosts in the metadata `image`: those of deleted topics, and
+    /// those that now have other replicas.
+    ///
+    /// # Panics
+    /// `image` is older than that of `view`. The topics that it lacks would be new ones, and their logs have live data.
+    pub fn retire(&mut self, view: &View, image: &Image, now: Duration) {
+        assert!(!view.is_newer_than(image), "only newer metadata says that a topic was deleted");
+        let mut retired = Vec::new();
+        for hosted in view.topics() {
+            let Some(topic) = image.topic_by_id(hosted.id) else {
+                if let partitions @ 1.. = hosted.open_partitions().count() {
+                    tracing::info!(topic = &*hosted.name, partitions, "removing the logs of a deleted topic");
+                }
+                retired.extend(hosted.open_partitions().map(|partition| (&**hosted, partition, partition.retire())));
+                continue;
+            };
+            if is_unchanged(view, topic) {
+                continue;
+            }
+            // Without any replica in the metadata, this log may be all that is left of the partition.
+            let has_moved = |partition: &&Arc<Partition>| {
+                let metadata = topic.partition(partition.index());
+                metadata.is_some_and(|metadata| !metadata.replicas.is_empty() && !self.has_replica(metadata))
+            };
+            let moved = hosted.open_partitions().filter(has_moved);
+            retired.extend(moved.map(|partition| (&**hosted, partition, partition.retire_replica())));
+        }
+        self.delete(retired, now);
+    }
+
+    /// Renames the logs of these partitions, which are out of service. The files are removed after `file.delete.delay.ms`.
+    fn delete(&mut self, partitions: Vec<(&HostedTopic, &Arc<Partition>, RetiredLog)>, now: Duration) {
+        let dirs = Arc::clone(&self.opener.dirs);
+        let mut shares: Vec<(Vec<Log>, Vec<_>)> = dirs.all().iter().map(|_| Default::default()).collect();
+        let mut set_aside = Vec::new();
+        for (topic, partition, retired) in partitions {
+            match retired {
+                RetiredLog::Log(log) => {
+                    let (logs, owners) = &mut shares[dirs.index_of(log.dir())];
+                    logs.push(log);
+                    owners.push((topic, partition));
+                }
+                RetiredLog::Broken => {
+                    let renamed = partition.dir().set_aside(&log_name(&topic.name, partition.index()));
+                    set_aside.push(((topic, partition), renamed));
+                }
+                RetiredLog::Already => {}
+            }
+        }
+        for (dir, (logs, owners)) in dirs.all().iter().zip(shares) {
+            set_aside.extend(owners.into_iter().zip(dir.delete_logs(logs)));
+        }
+        for ((topic, partition), set_aside) in set_aside {
+            match set_aside {
+                Ok(path) => self.trash.add(path, now + partition.file_delete_delay()),
+                Err(error) => {
+                    let partition = partition.index().0;
+                    tracing::error!(
+                        topic = &*topic.name,
+                        partition,
+                        %error,
+                        "the log of a deleted or moved partition cannot be renamed; the next start removes it"
+                    );
+                }
+            }
+        }
+        // With `file.delete.delay.ms=0` the disk space is free at once, without waiting for a tasks thread.
+        self.trash.remove_due(now);
+    }
+
+    /// Returns the settings that apply to topics which don't set values themselves.
+    pub fn defaults(&self) -> &TopicConfig {
+        &self.defaults
+    }
+
+    /// Closes the logs of all partitions in `view`. A log directory gets the mark of a clean shutdown if all of its logs were
+    /// closed without an error.
+    pub fn close(&mut self, view: &View) {
+        let dirs: &LogDirs = &self.opener.dirs;
+        let mut closing: Vec<DirShutdown<'_>> = dirs.all().iter().map(|dir| DirShutdown::new(dir)).collect();
+        for topic in view.topics() {
+            for (index, hosted) in (0..).map(PartitionIndex).zip(&topic.partitions) {
+                let partition = match hosted {
+                    HostedPartition::Open(partition) => partition,
+                    HostedPartition::Offline => {
+                        // The log of an offline partition was never opened, and may need recovery.
+                        let name = log_name(&topic.name, index);
+                        closing.iter_mut().for_each(|one| one.is_clean &= !one.dir.has(&name).unwrap_or(true));
+                        continue;
+                    }
+                    HostedPartition::Elsewhere => continue,
+                };
+                let closing = &mut closing[dirs.index_of(partition.dir())];
+                partition.note_high_watermark();
+                match partition.retire() {
+                    RetiredLog::Log(log) => closing.logs.push(log),
+                    RetiredLog::Already => {}
+                    RetiredLog::Broken => closing.is_clean = false,
+                }
+            }
+        }
+        let threads = self.opener.threads;
+        if let Some(own) = view.image().broker(self.broker) {
+            dirs.all().iter().for_each(|dir| dir.set_broker_epoch(own.epoch));
+        }
+        in_parallel(closing, |one| one.run(threads));
+    }
+}
+
+/// The closing of one log directory: its logs, and whether the directory gets the mark of a clean shutdown.
+struct DirShutdown<'d> {
+    dir: &'d LogDir,
+    logs: Vec<Log>,
+    /// `false` when a log of the directory cannot be closed, so the next start must recover the directory's logs.
+    is_clean: bool,
+}
+
+impl DirShutdown<'_> {
+    fn new(dir: &LogDir) -> DirShutdown<'_> {
+        DirShutdown { dir, logs: Vec::new(), is_clean: !dir.failed() }
+    }
+
+    fn run(self, threads: usize) {
+        let mut is_clean = self.is_clean;
+        for error in self.dir.close_logs(self.logs, threads).into_iter().filter_map(Result::err) {
+            tracing::error!(%error, "a log could not be closed; the next start recovers it");
+            is_clean = false;
+        }
+        if is_clean && let Err(error) = self.dir.mark_clean_shutdown() {
+            tracing::error!(
+                %error,
+                "the mark of a clean shutdown could not be written; the next start recovers the logs"
+            );
+        }
+    }
+}
+
+/// Returns whether the metadata of `topic` is the same as in `view`. Images share the topics that have not changed.
+fn is_unchanged(view: &View, topic: &Arc<Topic>) -> bool {
+    view.image().topic_by_id(topic.id).is_some_and(|before| Arc::ptr_eq(before, topic))
+}
+
+/// Returns the name of a partition's log and of its directory, `<topic>-<partition>`.
+fn log_name(topic: &str, index: PartitionIndex) -> String {
+    format!("{topic}-{}", index.0)
+}
+
+fn pairs(configs: &Configs) -> impl Iterator<Item = (&str, &str)> {
+    configs.iter().map(|(key, value)| (&**key, &**value))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,212 @@
+//! Opens and creates the logs of many partitions at once, in all log directories at the same time.
+
+use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use host::Clock;
+use metrics::Metrics;
+use record::Uuid;
+use storage::{LastStop, Log, LogConfig, NewLog, OpenError, OpenProgress};
+
+use crate::log_dirs::{ListedLogs, LogDirs, LogLocation, in_parallel};
+
+/// A log that a partition needs, to be opened or created.
+pub struct NeededLog {
+    /// The name of the log to open or create, `<topic>-<partition>`.
+    pub name: String,
+    /// The id of the partition's topic.
+    pub topic_id: Uuid,
+    /// The settings of the log, such as the size of segments, shared with the other logs of the topic.
+    pub config: Arc<LogConfig>,
+    /// `true` when the partition was created just now, so that no log directory can have its log yet.
+    pub is_new: bool,
+}
+
+/// The reason why the log of a partition could not be opened or created.
+#[derive(Debug, thiserror::Error)]
+pub enum LogUnavailable {
+    /// The log cannot be opened or created, for the reason in the error.
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    /// No working log directory has the log. It is not created either: a missing or failed directory may have it, or no directory
+    /// takes new logs.
+    #[error(
+        "no log directory in use has the log, and none may create it: a directory is missing or failed, or all are \
+         cordoned"
+    )]
+    Missing,
+}
+
+impl From<io::Error> for LogUnavailable {
+    fn from(error: io::Error) -> LogUnavailable {
+        LogUnavailable::Open(error.into())
+    }
+}
+
+/// The part of the control thread that opens and creates logs in the log directories.
+pub struct LogOpener {
+    /// The log directories in which logs are opened and created.
+    pub dirs: Arc<LogDirs>,
+    /// For each log directory, the way in which the last process stopped: cleanly, by a crash, or by a power failure. The
+    /// recovery of its logs depends on it.
+    pub stops: Vec<LastStop>,
+    /// The number of threads that open logs in parallel in each log directory.
+    pub threads: usize,
+    /// The clock that limits the log messages about the opening of logs to one per second.
+    pub clock: Clock,
+    /// The metrics that report how many logs are open during the start.
+    pub metrics: Arc<Metrics>,
+}
+
+/// The logs to open and to create in one log directory. Each log comes with its index in the list of all logs that are to be
+/// opened or created.
+#[derive(Default)]
+struct DirWork {
+    existing: Vec<(usize, (String, Arc<LogConfig>))>,
+    new: Vec<(usize, NewLog)>,
+}
+
+type OpenedLog = Result<Log, LogUnavailable>;
+
+impl LogOpener {
+    /// Opens each needed log. Creates a log that does not exist: its topic is new, or a crash came after the topic was committed
+    /// and before the log was created. Returns the results in the order of `needed`. `log_counts` has the number of open logs in
+    /// each log directory, by which the directories of new logs are chosen. `listed` has the logs that the start has found
+    /// already, so that they need no search.
+    pub fn open_all(&self, needed: Vec<NeededLog>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
+        let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
+        let work = self.assign_dirs(needed, log_counts, listed, &mut results);
+        let progress = OpeningProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
+        // A directory without work is called too: it then knows that all of its logs are open.
+        let (idle, busy): (Vec<_>, Vec<_>) = work
+            .into_iter()
+            .enumerate()
+            .filter(|(dir, _)| !self.dirs.all()[*dir].failed())
+            .partition(|(_, work)| work.existing.is_empty() && work.new.is_empty());
+        idle.into_iter().for_each(|(dir, work)| drop(self.open_in_dir(dir, work, &progress)));
+        let opened = in_parallel(busy, |(dir, work)| self.open_in_dir(dir, work, &progress));
+        for (index, result) in opened.into_iter().flatten() {
+            results[index] = Some(result);
+        }
+        results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailable::Missing))).collect()
+    }
+
+    /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log that no
+    /// directory can open or create.
+    fn assign_dirs(
+        &self,
+        needed: Vec<NeededLog>,
+        mut log_counts: Vec<usize>,
+        listed: &ListedLogs,
+        results: &mut [Option<OpenedLog>],
+    ) -> Vec<DirWork> {
+        let mut work: Vec<DirWork> = log_counts.iter().map(|_| DirWork::default()).collect();
+        let mut not_found = Vec::new();
+        for (index, needed) in needed.into_iter().enumerate() {
+            let NeededLog { name, topic_id, config, is_new } = needed;
+            match self.dirs.find(&name, topic_id, listed) {
+                Ok(LogLocation::Found(dir)) => {
+                    log_counts[dir] += 1;
+                    work[dir].existing.push((index, (name, config)));
+                }
+                Ok(LogLocation::FoundWithoutId(dir)) => {
+                    log_counts[dir] += 1;
+                    work[dir].new.push((index, NewLog { name, topic_id, config }));
+                }
+                Ok(LogLocation::NotFound) if !is_new && self.dirs.may_hide_logs() => {
+                    results[index] = Some(Err(LogUnavailable::Missing));
+                }
+                Ok(LogLocation::NotFound) => not_found.push((index, NewLog { name, topic_id, config })),
+                Err(error) => results[index] = Some(Err(error.into())),
+            }
+        }
+        // New logs come last, because their directories depend on the number of logs that were found in each.
+        for (index, new) in not_found {
+            match self.dirs.choose(&new.name, &log_counts) {
+                Some(dir) => {
+                    log_counts[dir] += 1;
+                    work[dir].new.push((index, new));
+                }
+                None => results[index] = Some(Err(LogUnavailable::Missing)),
+            }
+        }
+        work
+    }
+
+    /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all needed logs.
+    fn open_in_dir(&self, dir: usize, work: DirWork, opening: &OpeningProgress<'_>) -> Vec<(usize, OpenedLog)> {
+        let stop = self.stops[dir];
+        let dir = &self.dirs.all()[dir];
+        let (indexes, existing): (Vec<usize>, Vec<_>) = work.existing.into_iter().unzip();
+        let progress = |_: OpenProgress| {
+            let (progress, is_message_due) = opening.add_one();
+            self.metrics.note_recovery(progress);
+            if is_message_due {
+                tracing::info!("opening logs: {} of {} are open", progress.logs_done, progress.logs);
+            }
+        };
+        let opened = dir.open_logs(&existing, stop, self.threads, &progress);
+        let (new_indexes, new): (Vec<usize>, Vec<_>) = work.new.into_iter().unzip();
+        let created = dir.create_logs(new, self.threads);
+        let opened = indexes.into_iter().zip(opened).chain(new_indexes.into_iter().zip(created));
+        opened.map(|(index, result)| (index, result.map_err(LogUnavailable::from))).collect()
+    }
+}
+
+/// The progress of opening logs in all log directories together, with the time of the next log message about it.
+struct OpeningProgress<'c> {
+    clock: &'c Clock,
+    logs: usize,
+    done: AtomicUsize,
+    interval: Mutex<MessageInterval>,
+}
+
+impl OpeningProgress<'_> {
+    fn new(clock: &Clock, logs: usize) -> OpeningProgress<'_> {
+        let interval = Mutex::new(MessageInterval::begin(clock.monotonic()));
+        OpeningProgress { clock, logs, done: AtomicUsize::new(0), interval }
+    }
+
+    /// Counts one more open log. Returns the progress, and whether a log message about it is due.
+    fn add_one(&self) -> (OpenProgress, bool) {
+        let logs_done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
+        let mut interval = self.interval.lock().unwrap_or_else(PoisonError::into_inner);
+        (OpenProgress { logs_done, logs: self.logs }, interval.is_over(self.clock.monotonic()))
+    }
+}
+
+/// A limit on the log messages about opened logs: one per second, and none in the first second.
+struct MessageInterval {
+    next: Duration,
+}
+
+impl MessageInterval {
+    fn begin(now: Duration) -> MessageInterval {
+        MessageInterval { next: now + Duration::from_secs(1) }
+    }
+
+    /// Returns whether a log message about opened logs is due at `now`: a second has passed since the latest one, or since the
+    /// first log was to be opened. If so, the next second begins.
+    fn is_over(&mut self, now: Duration) -> bool {
+        let is_over = now >= self.next;
+        if is_over {
+            *self = MessageInterval::begin(now);
+        }
+        is_over
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_is_logged_once_a_second_and_not_in_the_first_second() {
+        let mut interval = MessageInterval::begin(Duration::ZERO);
+        let logged: Vec<u64> =
+            (0..=30).filter(|tenths| interval.is_over(Duration::from_millis(tenths * 100))).collect();
+        assert_eq!(logged, [10, 20, 30]);
+    }
+}

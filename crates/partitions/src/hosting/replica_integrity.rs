@@ -1,0 +1,182 @@
+//! Tells whether the replicas of this broker still have the records that they had when they were in sync.
+//!
+//! A partition without a replica in sync relies on those that were in sync last. Such a replica is *doubtful* if the last stop can have
+//! lost records of it, or if its log is shorter than before. A killed process on a machine that kept running has lost none, and a power
+//! failure takes none from a topic with `flush.messages=1`.
+//!
+//! The next process must not vouch for a doubtful replica either, so each log directory has a note with the doubts. The note also has
+//! the broker's epoch: the controllers rely on a crashed broker only if it names the epoch of its last registration.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use metadata::Image;
+use metadata::decide::ReplicaLogs;
+use record::{BrokerId, Offset, PartitionIndex, TopicId};
+use storage::{LastStop, LogDir, ReplicasNote, SyncedTopics};
+
+use crate::view::View;
+
+type PartitionKey = (TopicId, PartitionIndex);
+
+/// The doubtful replicas of this broker. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct DoubtfulReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
+
+impl DoubtfulReplicas {
+    /// Describes the logs that `broker` has in `view` of the partitions without a leader. Returns none while the broker is fenced.
+    pub fn leaderless_logs(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
+        let mut logs = ReplicaLogs::new();
+        let Some(registered) = view.image().broker(broker).filter(|registered| !registered.fenced) else { return logs };
+        for hosted in view.topics() {
+            let Some(topic) = view.image().topic_by_id(hosted.id) else { continue };
+            for (index, partition) in topic.partitions() {
+                if partition.leader.is_some() || partition.replicas.len() < 2 {
+                    continue;
+                }
+                let is_intact = !self.lock().contains(&(topic.id, index));
+                let log = hosted.open_partition(index).and_then(|open| open.describe_log(registered, is_intact));
+                // The view is published before its partitions stop following the former leader.
+                let log = log.filter(|log| log.leader_epoch == partition.leader_epoch);
+                logs.extend(log.map(|log| ((topic.id, index), vec![log])));
+            }
+        }
+        logs
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<PartitionKey>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Keeps the doubts of a broker, and the notes in its log directories, up to date.
+pub struct ReplicaIntegrity {
+    broker: BrokerId,
+    dirs: Vec<LastUse>,
+    doubts: DoubtfulReplicas,
+    /// The note that all directories have; `None` while they have none, or different ones.
+    noted: Option<ReplicasNote>,
+    /// The offset up to which each log must reach when it is opened, for the replicas that partitions rely on.
+    expected: HashMap<PartitionKey, (String, Offset)>,
+}
+
+/// A log directory as the last process left it.
+struct LastUse {
+    dir: Arc<LogDir>,
+    stop: LastStop,
+    note: Option<ReplicasNote>,
+}
+
+impl ReplicaIntegrity {
+    /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process stopped.
+    pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastStop)>) -> ReplicaIntegrity {
+        let read = |(dir, stop): (Arc<LogDir>, LastStop)| LastUse { note: dir.replicas_note(), dir, stop };
+        let dirs: Vec<LastUse> = dirs.into_iter().map(read).collect();
+        let noted = dirs.first().and_then(|first| first.note.clone());
+        let noted = noted.filter(|note| dirs.iter().all(|other| other.note.as_ref() == Some(note)));
+        ReplicaIntegrity { broker, dirs, doubts: DoubtfulReplicas::default(), noted, expected: HashMap::new() }
+    }
+
+    /// Returns the epoch that all log directories have noted, for the broker's registration; -1 if there is none.
+    pub fn continued_epoch(&self) -> i64 {
+        self.noted.as_ref().map_or(-1, |note| note.broker_epoch)
+    }
+
+    /// Returns a handle to the doubtful replicas.
+    pub fn doubts(&self) -> DoubtfulReplicas {
+        self.doubts.clone()
+    }
+
+    /// Finds the replicas of which the last stop can have lost records. Must be called before the logs are opened, with metadata that
+    /// have the registration of this process: once the logs are verified, a crash looks like one that lost nothing.
+    pub fn before_opening(&mut self, image: &Image) {
+        for topic in image.topics().iter() {
+            for (index, partition) in topic.partitions() {
+                if !self.is_relied_on(partition) {
+                    continue;
+                }
+                let name = format!("{}-{index}", topic.name);
+                let place = self.dirs.iter().find(|last| !last.dir.failed() && last.dir.has(&name).unwrap_or(false));
+                match place.filter(|last| last.has_kept((topic.id, index))) {
+                    Some(last) => {
+                        let committed = last.dir.high_watermark(&name).ok().flatten().unwrap_or_default();
+                        self.expected.insert((topic.id, index), (name, committed));
+                    }
+                    None => drop(self.doubts.lock().insert((topic.id, index))),
+                }
+            }
+        }
+        self.note(image, self.noted_synced());
+    }
+
+    /// Finds the replicas whose logs were opened shorter than they were, or not at all. `view` is the first one with the logs.
+    pub fn after_opening(&mut self, view: &View) {
+        if self.expected.is_empty() {
+            return;
+        }
+        for (key @ (topic, index), (name, committed)) in std::mem::take(&mut self.expected) {
+            let open = view.topic_by_id(topic).and_then(|hosted| hosted.open_partition(index));
+            if open.is_none_or(|open| open.dir().has_cut(&name) || open.reader().end().offset < committed) {
+                self.doubts.lock().insert(key);
+            }
+        }
+        self.note(view.image(), self.noted_synced());
+    }
+
+    /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings change.
+    pub fn before_settings(&mut self, synced: &SyncedTopics) {
+        if let Some(noted) = &self.noted {
+            self.store(ReplicasNote { synced: noted.synced.intersection(synced), ..noted.clone() });
+        }
+    }
+
+    /// Forgets the doubts that no partition of `image` depends on any more, and renews the notes. `synced` are the topics whose logs
+    /// are on disk up to their high watermarks.
+    pub fn update(&mut self, image: &Image, synced: SyncedTopics) {
+        let is_relied_on = |(topic, index): &PartitionKey| {
+            let partition = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index));
+            partition.is_some_and(|partition| self.is_relied_on(partition))
+        };
+        self.doubts.lock().retain(is_relied_on);
+        self.note(image, synced);
+    }
+
+    /// Returns whether the metadata say that this broker had all committed records of `partition`, although it does not copy or lead
+    /// it at the moment.
+    fn is_relied_on(&self, partition: &metadata::Partition) -> bool {
+        let is_in_sync = partition.leader.is_some() && partition.isr.contains(&self.broker);
+        partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync
+    }
+
+    fn noted_synced(&self) -> SyncedTopics {
+        self.noted.as_ref().map(|note| note.synced.clone()).unwrap_or_default()
+    }
+
+    fn note(&mut self, image: &Image, synced: SyncedTopics) {
+        // A single broker has nobody to compare its logs with, and saves the syncs.
+        let has_others = image.brokers().nth(1).is_some();
+        if let Some(own) = image.broker(self.broker).filter(|_| has_others) {
+            let doubtful = self.doubts.lock().clone();
+            self.store(ReplicasNote { broker_epoch: own.epoch, synced, doubtful });
+        }
+    }
+
+    fn store(&mut self, note: ReplicasNote) {
+        if self.noted.as_ref() != Some(&note) {
+            self.dirs.iter().for_each(|last| last.dir.store_replicas_note(&note));
+            self.noted = Some(note);
+        }
+    }
+}
+
+impl LastUse {
+    /// Returns whether the directory has all records of a partition that it had when the replica was in sync.
+    fn has_kept(&self, key @ (topic, _): PartitionKey) -> bool {
+        match (self.stop, &self.note) {
+            (_, Some(note)) if note.broker_epoch < 0 || note.doubtful.contains(&key) => false,
+            (LastStop::Clean, _) | (LastStop::ProcessCrash, Some(_)) => true,
+            (LastStop::PowerFailure, Some(note)) => note.synced.contains(topic),
+            (LastStop::Unknown, _) | (_, None) => false,
+        }
+    }
+}

@@ -1,0 +1,305 @@
+use std::path::{Path, PathBuf};
+
+use host::sim::{Failure, Fault, OpKind};
+use host::{Clock, Disk, SimClock, SimDisk};
+use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RegisterBrokerRecord, TopicRecord};
+use metadata::{LogEnd, Record};
+use metrics::Metrics;
+use record::{BatchBuilder, Compression, LeaderEpoch, Offset, Timestamp, Uuid};
+use storage::{LastStop, LogDir};
+use wire::ErrorCode;
+
+use super::*;
+use crate::replica_fetcher::testing::replication_parts;
+
+const BROKER: BrokerId = BrokerId(1);
+const TOPIC: Uuid = Uuid([7; 16]);
+const INCARNATION: Uuid = Uuid([1; 16]);
+
+fn hosting(sim: &SimDisk) -> HostedLogs {
+    let disk = Disk::sim(sim.clone());
+    disk.create_dir_all(Path::new("/data")).unwrap();
+    let pool = Arc::new(Pool::inline());
+    let opener = LogOpener {
+        dirs: Arc::new(LogDirs::new(vec![Arc::new(LogDir::new(disk.clone(), PathBuf::from("/data")))], Some(0), false)),
+        stops: vec![LastStop::PowerFailure],
+        threads: 2,
+        clock: Clock::sim(SimClock::at(0)),
+        metrics: Metrics::new(Clock::sim(SimClock::at(0))),
+    };
+    let trash = Trash::new(disk, Arc::clone(&pool));
+    HostedLogs::new(
+        opener,
+        BROKER,
+        TopicConfig::default(),
+        Vec::new(),
+        vec![pool],
+        trash.clone(),
+        replication_parts(trash),
+    )
+}
+
+/// Returns cluster metadata with the topic `t`, which has `partitions` partitions on this node, and with `configs`: each is a
+/// resource, a key and its value.
+fn image(partitions: i32, configs: &[(ConfigResource, &str, &str)]) -> Image {
+    let mut records = topic(&vec![(&[1][..], Some(1), 0); partitions as usize]);
+    let config = |(resource, key, value): &(ConfigResource, &str, &str)| {
+        Record::from(ConfigRecord::new(resource, *key, Some((*value).into())))
+    };
+    records.extend(configs.iter().map(config));
+    Image::restore(Uuid::ZERO, LogEnd::START, &records).unwrap()
+}
+
+/// A partition in the cluster metadata: the ids of the brokers that have a replica, the leader, and the leader epoch.
+type Assigned<'a> = (&'a [i32], Option<i32>, i32);
+
+/// Returns cluster metadata with the topic `t`, which has these partitions.
+fn cluster(partitions: &[Assigned<'_>]) -> Image {
+    Image::restore(Uuid::ZERO, LogEnd::START, &topic(partitions)).unwrap()
+}
+
+/// Returns the records that register this node and create the topic `t` with these partitions.
+fn topic(partitions: &[Assigned<'_>]) -> Vec<Record> {
+    let partition = |(index, &(replicas, leader, leader_epoch)): (i32, &Assigned<'_>)| {
+        let replicas: Vec<BrokerId> = replicas.iter().copied().map(BrokerId).collect();
+        Record::from(PartitionRecord {
+            topic_id: TOPIC,
+            partition_id: PartitionIndex(index),
+            isr: replicas.clone(),
+            replicas,
+            leader: leader.map_or(BrokerId::NONE, BrokerId),
+            leader_epoch: LeaderEpoch(leader_epoch),
+            ..Default::default()
+        })
+    };
+    let this = RegisterBrokerRecord { broker_id: BROKER, incarnation_id: INCARNATION, ..Default::default() };
+    let mut records = vec![this.into(), TopicRecord { name: "t".into(), topic_id: TOPIC }.into()];
+    records.extend((0..).zip(partitions).map(partition));
+    records
+}
+
+/// Returns a partition of the topic `t` whose log is open on this node.
+fn partition(view: &View, index: i32) -> &Arc<Partition> {
+    view.topic("t").unwrap().open_partition(PartitionIndex(index)).unwrap()
+}
+
+/// Returns the error for a client that wants to use a partition of the topic `t`; `NONE` if this node serves the partition.
+fn error(view: &View, index: i32) -> ErrorCode {
+    let found = view.topic("t").unwrap().partition(PartitionIndex(index));
+    found.map_or_else(|error| error.code, |_| ErrorCode::NONE)
+}
+
+fn max_message_bytes(view: &View) -> Vec<u32> {
+    let topic = view.topic("t").unwrap();
+    topic.open_partitions().map(|partition| partition.rules(Timestamp(0)).max_message_bytes).collect()
+}
+
+fn open_partitions(view: &View) -> usize {
+    view.topic("t").unwrap().open_partitions().count()
+}
+
+/// Applies `image` as the control thread does, and returns the view that the thread would publish.
+fn publish(hosting: &mut HostedLogs, view: &View, image: Image) -> View {
+    let image = Arc::new(image);
+    if !hosting.is_compared {
+        compare(hosting, &image);
+    }
+    hosting.configure(view, &image);
+    hosting.retire(view, &image, Duration::ZERO);
+    let opened = hosting.open(view, &image);
+    let next = view.next(image, opened);
+    hosting.follow_leaders(view, &next);
+    next
+}
+
+fn compare(hosting: &mut HostedLogs, image: &Image) {
+    let known = KnownTopics::new(image, BROKER, INCARNATION, []).expect("the image has the registration");
+    hosting.compare_with_metadata(&known, Duration::ZERO).unwrap();
+}
+
+#[test]
+fn changed_settings_reach_open_partitions_with_kafkas_precedence() {
+    use ConfigResource::{Broker, DefaultBroker, Topic};
+    let mut hosting = hosting(&SimDisk::new());
+    let view = publish(&mut hosting, &View::default(), image(2, &[]));
+    assert_eq!(max_message_bytes(&view), [1_048_588, 1_048_588]);
+
+    let mut configs = vec![(DefaultBroker, "message.max.bytes", "1000")];
+    let view = publish(&mut hosting, &view, image(2, &configs));
+    assert_eq!(max_message_bytes(&view), [1000, 1000], "the default of the cluster");
+
+    configs.push((Broker(BrokerId(2)), "message.max.bytes", "1500"));
+    configs.push((Broker(BROKER), "message.max.bytes", "2000"));
+    let view = publish(&mut hosting, &view, image(2, &configs));
+    assert_eq!(max_message_bytes(&view), [2000, 2000], "the broker's own");
+
+    configs.push((Topic("t".into()), "max.message.bytes", "3000"));
+    let view = publish(&mut hosting, &view, image(2, &configs));
+    assert_eq!(max_message_bytes(&view), [3000, 3000], "the topic's own");
+
+    let view = publish(&mut hosting, &view, image(2, &[]));
+    assert_eq!(max_message_bytes(&view), [1_048_588, 1_048_588], "all removed again");
+}
+
+#[test]
+fn configure_reports_whether_settings_changed() {
+    let mut hosting = hosting(&SimDisk::new());
+    let view = publish(&mut hosting, &View::default(), image(1, &[]));
+    assert!(!hosting.configure(&view, &image(1, &[])));
+    let topic = ConfigResource::Topic("t".into());
+    assert!(hosting.configure(&view, &image(1, &[(topic, "retention.ms", "1000")])));
+}
+
+#[test]
+fn a_new_topic_gets_the_changed_defaults() {
+    let mut hosting = hosting(&SimDisk::new());
+    let configs = [(ConfigResource::DefaultBroker, "message.max.bytes", "1000")];
+    let view = publish(&mut hosting, &View::default(), image(1, &configs));
+    assert_eq!(max_message_bytes(&view), [1000]);
+}
+
+#[test]
+fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
+    let sim = SimDisk::new();
+    publish(&mut hosting(&sim), &View::default(), image(3, &[]));
+    let mut hosting = hosting(&sim);
+    compare(&mut hosting, &image(3, &[]));
+    // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a single log.
+    hosting.listed = ListedLogs::default();
+    sim.inject(Fault::next(OpKind::Open, Failure::Io).after(7));
+    let view = publish(&mut hosting, &View::default(), image(3, &[]));
+    assert_eq!(open_partitions(&view), 2);
+    let before = Arc::clone(partition(&view, 0));
+
+    let opened = hosting.open_offline(&view);
+    let view = view.next(Arc::clone(view.image()), opened);
+    assert_eq!(open_partitions(&view), 3);
+    let after = Arc::clone(partition(&view, 0));
+    assert!(Arc::ptr_eq(&before, &after), "partitions that were open stay as they are");
+    assert!(hosting.open_offline(&view).is_empty());
+}
+
+/// Tests that a start of the node opens one file for each log, to read the topic id, and few others: with thousands of logs each
+/// file counts.
+#[test]
+fn a_start_reads_the_topic_id_of_each_log_once() {
+    let opens = |partitions: i32| {
+        let sim = SimDisk::new();
+        publish(&mut hosting(&sim), &View::default(), image(partitions, &[]));
+        let before = sim.call_count(OpKind::Open);
+        let mut hosting = hosting(&sim);
+        compare(&mut hosting, &image(partitions, &[]));
+        let listing = sim.call_count(OpKind::Open) - before;
+        let view = publish(&mut hosting, &View::default(), image(partitions, &[]));
+        assert_eq!(open_partitions(&view), partitions as usize);
+        (listing, sim.call_count(OpKind::Open) - before - listing)
+    };
+    let ((listing, opened), (listing_more, opened_more)) = (opens(10), opens(20));
+    assert_eq!(listing_more - listing, 10, "one for the topic id of each log");
+    assert!(opened_more - opened <= 3 * 10, "{} opens of files of ten logs", opened_more - opened);
+}
+
+const ELSEWHERE: ErrorCode = ErrorCode::NOT_LEADER_OR_FOLLOWER;
+
+/// Returns the names of the logs in the log directory of `hosting`.
+fn logs(hosting: &HostedLogs) -> Vec<String> {
+    hosting.opener.dirs.all()[0].logs().unwrap()
+}
+
+#[test]
+fn a_node_opens_its_own_replicas_and_serves_those_that_it_leads() {
+    let mut hosting = hosting(&SimDisk::new());
+    let partitions: [Assigned<'_>; 4] =
+        [(&[1], Some(1), 0), (&[2], Some(2), 0), (&[2, 1], Some(2), 0), (&[1], None, 0)];
+    let view = publish(&mut hosting, &View::default(), cluster(&partitions));
+    assert_eq!(logs(&hosting), ["t-0", "t-2", "t-3"]);
+    let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    assert_eq!(
+        [0, 1, 2, 3, 4].map(|index| error(&view, index)),
+        [ErrorCode::NONE, ELSEWHERE, ELSEWHERE, ELSEWHERE, unknown]
+    );
+}
+
+#[test]
+fn new_leaders_and_epochs_reach_open_partitions() {
+    let mut hosting = hosting(&SimDisk::new());
+    let view = publish(&mut hosting, &View::default(), cluster(&[(&[1, 2], Some(1), 0), (&[2, 1], Some(2), 0)]));
+    let before = Arc::clone(partition(&view, 1));
+    let view = publish(&mut hosting, &view, cluster(&[(&[1, 2], Some(2), 1), (&[2, 1], Some(1), 4)]));
+    assert_eq!([0, 1].map(|index| error(&view, index)), [ELSEWHERE, ErrorCode::NONE]);
+    assert!(Arc::ptr_eq(&before, partition(&view, 1)), "the partition stays open");
+    append(&before);
+    assert_eq!(before.epoch_at(Offset(0)), LeaderEpoch(4));
+}
+
+fn append(partition: &Arc<Partition>) {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.append(Timestamp(1), None, Some(b"value"), &[]);
+    let bytes = builder.build();
+    let batch = record::validate(&bytes, &partition.rules(Timestamp(1))).unwrap();
+    partition.append(&[batch], Timestamp(1), &mut storage::Outcomes::new()).unwrap();
+}
+
+#[test]
+fn a_replica_that_moves_leaves_its_log_to_the_trash_and_begins_an_empty_one_when_it_returns() {
+    let mut hosting = hosting(&SimDisk::new());
+    let view = publish(&mut hosting, &View::default(), cluster(&[(&[1], Some(1), 0), (&[2], Some(2), 0)]));
+    let moved = Arc::clone(partition(&view, 0));
+    append(&moved);
+    let view = publish(&mut hosting, &view, cluster(&[(&[2], Some(2), 1), (&[1], Some(1), 1)]));
+    assert_eq!(logs(&hosting), ["t-1"]);
+    assert_eq!([0, 1].map(|index| error(&view, index)), [ELSEWHERE, ErrorCode::NONE]);
+    assert!(matches!(moved.retired_error(), crate::partition::PartitionAppendError::Moved));
+    let view = publish(&mut hosting, &view, cluster(&[(&[1], Some(1), 2), (&[1], Some(1), 1)]));
+    assert_eq!(partition(&view, 0).reader().end().offset, Offset(0));
+}
+
+#[test]
+fn a_log_is_kept_while_the_metadata_names_no_other_replica() {
+    let mut hosting = hosting(&SimDisk::new());
+    let view = publish(&mut hosting, &View::default(), cluster(&[(&[1], Some(1), 0)]));
+    let view = publish(&mut hosting, &view, cluster(&[(&[], None, 1)]));
+    assert_eq!((logs(&hosting), error(&view, 0)), (vec!["t-0".to_owned()], ELSEWHERE));
+    assert!(!partition(&view, 0).is_retired());
+}
+
+#[test]
+fn a_start_removes_the_log_of_a_replica_that_has_moved_meanwhile() {
+    let sim = SimDisk::new();
+    publish(&mut hosting(&sim), &View::default(), cluster(&[(&[1], Some(1), 0), (&[1], Some(1), 0)]));
+    let mut hosting = hosting(&sim);
+    publish(&mut hosting, &View::default(), cluster(&[(&[1], Some(1), 0), (&[2], Some(2), 1)]));
+    assert_eq!(logs(&hosting), ["t-0"]);
+}
+
+/// The process was killed after it had made the directory of a log and before the topic's id was in it. Then the topic was deleted.
+#[test]
+fn a_start_removes_a_log_whose_creation_was_interrupted_if_its_topic_is_gone() {
+    let sim = SimDisk::new();
+    publish(&mut hosting(&sim), &View::default(), cluster(&[(&[1], Some(1), 0)]));
+    let mut hosting = hosting(&sim);
+    let dir = Arc::clone(&hosting.opener.dirs.all()[0]);
+    for unfinished in ["gone-0", "t-1", "t-2"] {
+        dir.disk().create_dir_all(&dir.path().join(unfinished)).unwrap();
+    }
+    compare(&mut hosting, &cluster(&[(&[1], Some(1), 0), (&[1], Some(1), 0), (&[2], Some(2), 0)]));
+    assert_eq!(logs(&hosting), ["t-0", "t-1"]);
+    hosting.trash.remove_due(Duration::MAX);
+    assert_eq!(dir.contents().unwrap().leftovers, []);
+}
+
+#[test]
+#[should_panic(expected = "the logs on disk are compared with the metadata before one is opened")]
+fn no_log_is_opened_before_the_comparison() {
+    hosting(&SimDisk::new()).open(&View::default(), &image(1, &[]));
+}
+
+/// Tests that metadata which arrives late deletes nothing: a topic that it lacks is new, and its log has live data.
+#[test]
+#[should_panic(expected = "only newer metadata says that a topic was deleted")]
+fn older_metadata_retires_no_partition() {
+    let mut hosting = hosting(&SimDisk::new());
+    let end = |offset| LogEnd { offset: Offset(offset), ..LogEnd::START };
+    let view = publish(&mut hosting, &View::default(), image(1, &[]).at(end(2)));
+    hosting.retire(&view, &Image::default().at(end(1)), Duration::ZERO);
+}

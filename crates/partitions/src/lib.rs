@@ -1,0 +1,43 @@
+//! The partitions of which a node has replicas, and all work on their logs.
+//!
+//! A [`partition`] is a log with its lock, its role and the requests that wait for it. The [`view`] finds partitions by name or id.
+//!
+//! - [`fetch`] reads partitions for consumers and followers, and [`replica_fetcher`] copies them from their leaders.
+//! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
+//! - [`maintenance`] applies retention, compacts logs and repairs damage.
+//!
+//! Not in this crate: the files of one log (`storage`), the rules of replication (`replica`), and request handlers (`api`).
+
+pub mod broker_connections;
+pub mod error_codes;
+pub mod fetch;
+pub mod hosting;
+pub mod internal_topics;
+pub mod log_dirs;
+pub mod maintenance;
+pub mod partition;
+pub mod replica_fetcher;
+pub mod replication_throttle;
+pub mod view;
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+
+/// The parts of a node that this crate has.
+pub struct Partitions {
+    /// The latest view of the cluster. The thread `hosting` replaces it after each change of the metadata.
+    pub published: Arc<ArcSwap<view::View>>,
+    /// The log directories (`log.dirs`).
+    pub log_dirs: Arc<log_dirs::LogDirs>,
+    /// The files of deleted logs and segments, which are removed after `file.delete.delay.ms`.
+    pub trash: log_dirs::Trash,
+    /// Tells whether the logs are open. Until then clients wait.
+    pub logs_open: Arc<hosting::LogsOpen>,
+    /// The fetch sessions of all clients (KIP-227).
+    pub fetch_sessions: fetch::FetchSessions,
+    /// The threads that copy partitions from other brokers.
+    pub replica_fetchers: replica_fetcher::ReplicaFetchers,
+    /// The limits on the copying of throttled replicas.
+    pub throttles: Arc<replication_throttle::ReplicationThrottles>,
+}

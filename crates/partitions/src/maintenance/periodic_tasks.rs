@@ -1,0 +1,205 @@
+//! Runs the threads for periodic work on the logs: retention, flushes, checkpoints, checks of the disk space, removal of files.
+//!
+//! Each log directory has its own thread, so none waits for the disk of another. [`schedule`] decides which task is due. No task
+//! changes the cluster metadata.
+
+mod clock_steps;
+mod schedule;
+mod shared_task;
+mod signal;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
+use std::thread::{self, JoinHandle};
+
+use arc_swap::ArcSwap;
+use config::Intervals;
+use host::Clock;
+use metrics::{Metrics, ThreadEndGuard};
+use record::Timestamp;
+use storage::LogDir;
+
+use crate::log_dirs::Trash;
+use crate::partition::{Partition, RetentionError};
+use crate::view::{HostedTopic, View};
+use clock_steps::ClockSteps;
+use schedule::{OPEN_OFFLINE_INTERVAL, Schedule, Task};
+pub use shared_task::SharedTask;
+pub use signal::{TasksSignal, signal_channel};
+
+/// The running thread for the periodic work on one log directory.
+pub struct TasksThread {
+    signals: SyncSender<TasksSignal>,
+    thread: JoinHandle<()>,
+}
+
+/// The periodic work on one log directory, such as retention, with the parts of the node that it needs.
+pub struct PeriodicTasks {
+    /// The log directory whose logs this thread works on.
+    pub dir: Arc<LogDir>,
+    /// The time at which offline partitions are tried again. The threads of all log directories share it, so that only one of
+    /// them does this work.
+    pub open_offline: Arc<SharedTask>,
+    /// The latest view of the cluster, with the open partitions.
+    pub published: Arc<ArcSwap<View>>,
+    /// The files of deleted logs and segments, which this thread removes when they are due.
+    pub trash: Trash,
+    /// Asks the thread `hosting` to open the partitions that are offline.
+    pub reopen_offline: Box<dyn Fn() + Send>,
+    /// The clock that decides when periodic work is due and when records expire.
+    pub clock: Clock,
+    /// The metrics of the node, which count the files that retention has deleted.
+    pub metrics: Arc<Metrics>,
+}
+
+impl TasksThread {
+    /// Starts the thread for the periodic work of one log directory. `signals` and `received` are the two ends of its
+    /// [`signal_channel`].
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start(
+        tasks: PeriodicTasks,
+        intervals: &Intervals,
+        signals: SyncSender<TasksSignal>,
+        received: Receiver<TasksSignal>,
+    ) -> io::Result<TasksThread> {
+        let schedule = Schedule::new(intervals, tasks.clock.monotonic());
+        let thread = thread::Builder::new().name("tasks".to_owned()).spawn(move || {
+            let _guard = ThreadEndGuard { metrics: Arc::clone(&tasks.metrics), flag: |metrics| &metrics.tasks_ended };
+            tasks.run(schedule, &received);
+        })?;
+        Ok(TasksThread { signals, thread })
+    }
+
+    /// Ends the thread for periodic work once its present task is done.
+    pub fn stop(self) {
+        // Fails when the thread has ended already, after a panic. Joining it reports that.
+        let _ = self.signals.send(TasksSignal::Stop);
+        if self.thread.join().is_err() {
+            tracing::error!("the thread that applies retention and writes checkpoints panicked");
+        }
+    }
+}
+
+impl PeriodicTasks {
+    fn run(&self, mut schedule: Schedule, signals: &Receiver<TasksSignal>) {
+        let mut steps = ClockSteps::from(&self.clock);
+        loop {
+            while let Some(task) = schedule.take_due(self.clock.monotonic()) {
+                self.perform(task, &mut steps);
+            }
+            let wait = schedule.next_due().saturating_sub(self.clock.monotonic());
+            match signals.recv_timeout(wait) {
+                Ok(TasksSignal::SettingsChanged) => schedule.run_now(Task::Retention, self.clock.monotonic()),
+                Ok(TasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+        }
+    }
+
+    fn perform(&self, task: Task, steps: &mut ClockSteps) {
+        let now = Timestamp(self.clock.now_ms());
+        match task {
+            // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a time.
+            Task::Trash => self.trash.remove_due(self.clock.monotonic()),
+            Task::Room => self.check_room(),
+            Task::Flush => self.each(|partition| partition.flush_if_due(now)),
+            Task::Retention => self.apply_retention(now, steps.set_ahead_ms(&self.clock)),
+            Task::Producers => self.each(|partition| partition.expire_producers(now)),
+            Task::Checkpoints => self.write_checkpoints(),
+            Task::OpenOffline => {
+                // Half of the interval, because the threads of the directories reach this task at different times.
+                if self.open_offline.claim(self.clock.monotonic(), OPEN_OFFLINE_INTERVAL / 2)
+                    && self.published.load().topics().any(|topic| topic.has_offline())
+                {
+                    (self.reopen_offline)();
+                }
+            }
+        }
+    }
+
+    /// Calls `work` for each open partition whose log lies in this log directory.
+    fn each(&self, mut work: impl FnMut(&Arc<Partition>)) {
+        self.partitions(&self.published.load_full()).for_each(|(_, partition)| work(partition));
+    }
+
+    /// Returns the open partitions whose logs lie in this log directory, with their topics.
+    fn partitions<'v>(&'v self, view: &'v View) -> impl Iterator<Item = (&'v HostedTopic, &'v Arc<Partition>)> {
+        let all = view.topics().flat_map(|topic| topic.open_partitions().map(move |of| (&**topic, of)));
+        all.filter(|(_, partition)| Arc::ptr_eq(partition.dir(), &self.dir))
+    }
+
+    /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first record
+    /// disappears, so no crash brings one back.
+    fn apply_retention(&self, now: Timestamp, set_ahead_ms: i64) {
+        if self.dir.failed() {
+            return;
+        }
+        let view = self.published.load_full();
+        let expired = self.partitions(&view).filter_map(|(topic, partition)| {
+            let noted = partition.mark_expired(now, set_ahead_ms);
+            Some((topic, partition, unless_retired(topic, partition, noted)?))
+        });
+        let expired: Vec<_> = expired.collect();
+        if expired.iter().any(|(_, partition, start)| *start > partition.log_start_offset())
+            && let Err(error) = self.dir.write_checkpoints()
+        {
+            // Retention continues, because it must free space when the disk is full.
+            tracing::warn!(
+                %error,
+                "the checkpoints could not be written; after a crash, records that expire now may be readable again \
+                 for a while"
+            );
+        }
+        for (topic, partition, start) in expired {
+            let removed = partition.advance_start(start, now).map_err(RetentionError::from);
+            let Some(removed) = unless_retired(topic, partition, removed) else { continue };
+            self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
+            let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
+            removed.into_iter().for_each(|path| self.trash.add(path, due));
+        }
+    }
+
+    fn check_room(&self) {
+        if let Err(error) = self.dir.check_room() {
+            tracing::debug!(%error, "the free space of the disk could not be determined");
+        }
+    }
+
+    fn write_checkpoints(&self) {
+        if self.dir.failed() {
+            return;
+        }
+        self.each(|partition| {
+            partition.note_high_watermark();
+            // The flush runs in the background. Its recovery point gets into the next checkpoint.
+            partition.flush_rolled();
+        });
+        if let Err(error) = self.dir.write_checkpoints() {
+            tracing::error!(
+                %error,
+                "the checkpoints of the log directory could not be written; the broker tries again"
+            );
+        }
+    }
+}
+
+/// Returns the value of `result`; `None` after an error of removing expired records, which is logged unless the partition went
+/// out of service meanwhile.
+fn unless_retired<T>(topic: &HostedTopic, partition: &Partition, result: Result<T, RetentionError>) -> Option<T> {
+    let logged = |error: &RetentionError| {
+        if !partition.is_retired() {
+            let partition = partition.index().0;
+            tracing::error!(
+                topic = &*topic.name,
+                partition,
+                %error,
+                "expired records could not be removed; the broker tries again at the next retention check"
+            );
+        }
+    };
+    result.inspect_err(logged).ok()
+}

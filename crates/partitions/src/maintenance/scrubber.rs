@@ -1,0 +1,329 @@
+//! The scrubber: a thread that reads old segments from the disks, so that damage is found while another replica still has the records.
+//!
+//! ```text
+//! due segments --> check: are all batches on the disk valid? --> report the damage --> repair with the records of another replica
+//!                                                                                        | none can help
+//!                                                                                        '--> try again later
+//! ```
+//!
+//! [`storage`] does the work, without the lock on the log. This module decides which segments are due ([`due`]), keeps the reads within
+//! their budget, reads other replicas ([`replicas`]), and remembers failed repairs ([`failures`]).
+
+mod failed_repairs;
+mod remote_replicas;
+mod schedule;
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use config::{CleanerConfig, in_force};
+use host::{Clock, Rng};
+use metrics::{Metrics, ThreadEndGuard};
+use record::{BrokerId, Offset, Timestamp};
+use storage::{CompactionMemory, LogDir, LostRecords, RepairError, RepairRun};
+
+use super::stop_signal::StopSignal;
+use crate::broker_connections::BrokerRoute;
+use crate::partition::Partition;
+use crate::replication_throttle::Throttle;
+use crate::view::View;
+use failed_repairs::{FailedRepairs, SegmentKey};
+use remote_replicas::RemoteReplicas;
+use schedule::ScrubWindow;
+
+/// The running thread of the scrubber.
+pub struct ScrubberThread {
+    scrubber: Arc<Scrubber>,
+    thread: JoinHandle<()>,
+}
+
+/// The parts of a node that its scrubber needs.
+pub struct Scrubber {
+    /// The time in which each old segment is checked once, as set at startup; 0 for never. The value in the cluster metadata comes on top.
+    pub interval: Duration,
+    /// The settings of the log cleaner, whose memory repairs use as well.
+    pub cleaner: CleanerConfig,
+    /// The id of this broker, whose stored configs apply.
+    pub broker: BrokerId,
+    /// The log directories. The first one keeps the progress.
+    pub dirs: Vec<Arc<LogDir>>,
+    /// The latest view of the cluster, with the open partitions.
+    pub published: Arc<ArcSwap<View>>,
+    /// The way to the other replicas.
+    pub route: BrokerRoute,
+    /// The clock that decides which segments are due.
+    pub clock: Clock,
+    /// The source of the secrets with which keys are hashed.
+    pub rng: Rng,
+    /// The metrics of the node, which count the work of the scrubber.
+    pub metrics: Arc<Metrics>,
+    /// The limit on the bytes that checks read.
+    pub checks: Throttle,
+    /// The limit on the bytes that repairs read and write.
+    pub repairs: Throttle,
+    /// The signal that ends the thread.
+    pub stop: StopSignal,
+}
+
+/// The longest time between two searches for due segments.
+const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// The shortest time between two searches for due segments.
+const SEARCH_INTERVAL_MIN: Duration = Duration::from_millis(10);
+/// The lowest limit on the bytes per second that checks read. No disk notices them.
+const CHECK_RATE_MIN: u64 = 1 << 20;
+/// The limit on the bytes per second that repairs read and write. They are rare, and consumers wait for them.
+const REPAIR_RATE: u64 = 32 << 20;
+/// The size of the reads and writes of a repair in bytes.
+const BUFFER_BYTES: u32 = 256 << 10;
+/// The reason for a failed repair if no other broker can help.
+const NO_REPLICA: &str = "no other broker has the partition in sync";
+
+impl ScrubberThread {
+    /// Starts the thread of the scrubber.
+    ///
+    /// # Errors
+    /// The operating system refuses another thread.
+    pub fn start(scrubber: Scrubber) -> io::Result<ScrubberThread> {
+        let scrubber = Arc::new(scrubber);
+        let running = Arc::clone(&scrubber);
+        let thread = thread::Builder::new().name("scrubber".to_owned()).spawn(move || {
+            let metrics = Arc::clone(&running.metrics);
+            let _guard = ThreadEndGuard { metrics, flag: |metrics| &metrics.scrubber_ended };
+            running.run();
+        })?;
+        Ok(ScrubberThread { scrubber, thread })
+    }
+
+    /// Ends the thread. A check or a repair that is running is given up. Must be called before the logs are closed.
+    pub fn stop(self) {
+        self.scrubber.stop.set();
+        if self.thread.join().is_err() {
+            tracing::error!("the thread of the scrubber panicked");
+        }
+    }
+}
+
+impl Scrubber {
+    fn run(&self) {
+        let mut checked_until = self.resume();
+        let mut failures = FailedRepairs::default();
+        self.repairs.set_rate(REPAIR_RATE);
+        loop {
+            let interval = in_force::scrub_interval(self.interval, self.published.load().image(), self.broker);
+            let pause = if interval.is_zero() { SEARCH_INTERVAL_MAX } else { interval / 100 };
+            if self.stop.wait(pause.clamp(SEARCH_INTERVAL_MIN, SEARCH_INTERVAL_MAX)) {
+                return;
+            }
+            if !interval.is_zero() {
+                self.repair_known(&mut failures, interval);
+                checked_until = self.check_due(checked_until, interval, &mut failures);
+            }
+        }
+    }
+
+    /// Returns the time up to which all due segments were checked, by this process or an earlier one.
+    fn resume(&self) -> Timestamp {
+        let stored = self.dirs.first().and_then(|dir| dir.scrubbed_until().ok().flatten());
+        stored.unwrap_or_else(|| {
+            let now = Timestamp(self.clock.now_ms());
+            self.note_progress(now);
+            now
+        })
+    }
+
+    fn note_progress(&self, until: Timestamp) {
+        if let Some(dir) = self.dirs.first().filter(|dir| !dir.failed())
+            && let Err(error) = dir.note_scrubbed_until(until)
+        {
+            tracing::debug!(%error, "the progress of the scrubber could not be stored; some segments may be checked again");
+        }
+    }
+
+    /// Checks the segments that have become due since `checked_until`, the earliest first. Returns the time up to which all were checked.
+    fn check_due(&self, checked_until: Timestamp, interval: Duration, failures: &mut FailedRepairs) -> Timestamp {
+        let now = Timestamp(self.clock.now_ms());
+        let window = ScrubWindow::new(checked_until, now, interval);
+        let (mut due, mut bytes) = (Vec::new(), 0);
+        for partition in self.partitions() {
+            let log = partition.reader().log_name();
+            // A compaction or a repair has found damage that it could not locate, or not all of it.
+            let is_suspect = partition.cleaning().take_suspicion();
+            for segment in partition.reader().sealed_segments() {
+                bytes += u64::from(segment.bytes);
+                let at = window.due_at(&log, segment.base_offset).or(is_suspect.then_some(now));
+                if let Some(at) = at.filter(|_| !segment.is_damaged) {
+                    due.push((at, Arc::clone(&partition), segment.base_offset));
+                }
+            }
+        }
+        // Twice the rate that is needed, because the segments are not due at regular times.
+        let needed = u128::from(bytes) * 1000 / interval.as_millis().max(1);
+        self.checks.set_rate(u64::try_from(2 * needed).unwrap_or(u64::MAX).max(CHECK_RATE_MIN));
+        due.sort_by_key(|(at, ..)| *at);
+        for (at, partition, base_offset) in due {
+            if self.check(&partition, base_offset, failures).is_err() {
+                return at;
+            }
+            self.note_progress(at);
+        }
+        now
+    }
+
+    /// Returns the open partitions whose log directories work.
+    fn partitions(&self) -> Vec<Arc<Partition>> {
+        let view = self.published.load_full();
+        let all = view.topics().flat_map(|topic| topic.open_partitions());
+        all.filter(|partition| !partition.is_retired() && !partition.dir().failed()).cloned().collect()
+    }
+
+    /// Checks a segment, and repairs it if it is damaged.
+    ///
+    /// # Errors
+    /// The node stops.
+    fn check(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedRepairs) -> io::Result<()> {
+        let Some(scrub) = partition.scrub() else { return Ok(()) };
+        match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.checks)) {
+            Ok(None) => {}
+            Ok(Some(lost)) => {
+                self.report(partition, base_offset, &lost);
+                self.repair(partition, base_offset, failures);
+            }
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Err(error),
+            Err(error) => {
+                let log = partition.reader().log_name();
+                tracing::warn!(log, %base_offset, %error, "a segment could not be checked for damage");
+            }
+        }
+        Ok(())
+    }
+
+    /// Logs which records a segment has lost, and what happens now.
+    fn report(&self, partition: &Partition, base_offset: Offset, lost: &[LostRecords]) {
+        let file =
+            partition.dir().path().join(partition.reader().log_name()).join(format!("{:020}.log", base_offset.0));
+        let offsets = |LostRecords { offsets, .. }: &LostRecords| format!("{} to {}", offsets.start, offsets.end.0 - 1);
+        let offsets = lost.iter().map(offsets).collect::<Vec<_>>().join(", ");
+        let what_now = match (lost.is_empty(), self.others(partition).is_empty()) {
+            (true, _) => "the page cache still has all of it; the file is written anew",
+            (false, false) => "the records are fetched again from another broker",
+            (false, true) => {
+                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other records are served"
+            }
+        };
+        tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");
+    }
+
+    /// Tries again to repair segments that are known to be damaged, unless no other broker could help.
+    fn repair_known(&self, failures: &mut FailedRepairs, interval: Duration) {
+        let mut known = Vec::new();
+        for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
+            let damaged = partition.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
+            known.extend(damaged.map(|segment| (key(&partition, segment.base_offset), Arc::clone(&partition))));
+        }
+        failures.keep_only(|key| known.iter().any(|(known, _)| known == key));
+        for (key, partition) in known {
+            let is_due = failures.is_due(&key, self.clock.monotonic(), interval);
+            if is_due && !self.others(&partition).is_empty() && !self.stop.wait(Duration::ZERO) {
+                self.repair(&partition, key.2, failures);
+            }
+        }
+    }
+
+    /// Repairs a segment, and logs the result unless it is that of the last attempt.
+    fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedRepairs) {
+        // Both would write files of the same names.
+        if !partition.cleaning().claim_for_repair() {
+            return;
+        }
+        let repaired = self.repair_from_others(partition, base_offset);
+        partition.cleaning().release();
+        let (log, key) = (partition.reader().log_name(), key(partition, base_offset));
+        match repaired {
+            Ok(kept) => {
+                failures.forget(&key);
+                partition.cleaning().note_repaired();
+                self.metrics.repaired_segments.fetch_add(1, Relaxed);
+                let kept = kept.display();
+                tracing::warn!(log, %base_offset, %kept, "a damaged segment was repaired; the damaged file is kept");
+            }
+            Err(error) => {
+                let reason = error.to_string();
+                let is_news = failures.note(key, &reason, self.clock.monotonic());
+                if is_news && matches!(error, RepairError::MoreDamage { .. }) {
+                    partition.cleaning().suspect();
+                }
+                if is_news && !matches!(error, RepairError::GivenUp) && reason != NO_REPLICA {
+                    tracing::error!(log, %base_offset, reason, "a damaged segment can't be repaired yet; the broker tries again");
+                }
+            }
+        }
+    }
+
+    /// Repairs a segment with the records of the first broker that has them all. Returns the path of the damaged file.
+    fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, RepairError> {
+        let scrub = partition.scrub().ok_or(RepairError::GivenUp)?;
+        let replicas = RemoteReplicas::new(&self.route, &self.stop)?;
+        let partition_key = (partition.topic_id(), partition.index());
+        let settings = in_force::cleaner_settings(&self.cleaner, self.published.load().image(), self.broker);
+        let mut secret = [0; 16];
+        self.rng.fill(&mut secret);
+        let memory = CompactionMemory {
+            map_bytes: usize::try_from(settings.dedupe_bytes).unwrap_or(usize::MAX),
+            load_factor: settings.load_factor,
+            buffer_bytes: BUFFER_BYTES,
+        };
+        let run = RepairRun {
+            replica: &|_| Err(io::Error::other(NO_REPLICA)),
+            stable: partition.last_stable().offset,
+            is_compacted: partition.cleanup().compacts,
+            delete_retention_ms: partition.compaction_rules().delete_retention_ms,
+            memory,
+            now: Timestamp(self.clock.now_ms()),
+            secret,
+            pace: &|bytes| self.pace(bytes, &self.repairs),
+        };
+        let mut refused = None;
+        for broker in self.others(partition) {
+            let replica = |from| {
+                let records = replicas.read(broker, partition_key, from)?;
+                self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
+            };
+            match scrub.repair(base_offset, &RepairRun { replica: &replica, ..run }) {
+                Err(RepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
+                repaired => return repaired,
+            }
+        }
+        // Without another replica, the page cache may still have what the disk has lost.
+        refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(RepairError::Replica(reason)))
+    }
+
+    /// Returns the other brokers that have the partition in sync, its leader first.
+    fn others(&self, partition: &Partition) -> Vec<BrokerId> {
+        let view = self.published.load();
+        let topic = view.image().topic_by_id(partition.topic_id());
+        let Some(assigned) = topic.and_then(|topic| topic.partition(partition.index())) else { return Vec::new() };
+        let mut others: Vec<BrokerId> = assigned.isr.iter().copied().filter(|broker| *broker != self.broker).collect();
+        others.sort_by_key(|broker| Some(*broker) != assigned.leader);
+        others
+    }
+
+    /// Counts `bytes` that are read or written, and waits until they fit into the limit `throttle`.
+    fn pace(&self, bytes: u64, throttle: &Throttle) -> io::Result<()> {
+        self.metrics.scrubbed_bytes.fetch_add(bytes, Relaxed);
+        throttle.spend(bytes, self.clock.monotonic());
+        let mut is_stopping = self.stop.wait(Duration::ZERO);
+        while !is_stopping && let Some(pause) = throttle.pause(self.clock.monotonic()) {
+            is_stopping = self.stop.wait(pause);
+        }
+        if is_stopping { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
+    }
+}
+
+fn key(partition: &Partition, base_offset: Offset) -> SegmentKey {
+    (partition.topic_id(), partition.index(), base_offset)
+}

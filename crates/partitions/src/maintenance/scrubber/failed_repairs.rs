@@ -1,0 +1,82 @@
+//! Remembers failed repairs, to try them again ever more seldom and to report each reason once.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use record::{Offset, PartitionIndex, TopicId};
+
+/// The partition of a segment, and the segment's base offset.
+pub type SegmentKey = (TopicId, PartitionIndex, Offset);
+
+/// The damaged segments whose last repair has failed.
+#[derive(Debug, Default)]
+pub struct FailedRepairs(HashMap<SegmentKey, FailedRepair>);
+
+#[derive(Debug)]
+struct FailedRepair {
+    reason: String,
+    /// The number of failures in a row.
+    count: u32,
+    /// The time of the last failure on the monotonic clock.
+    at: Duration,
+}
+
+/// The pause after the first failure.
+const FIRST_PAUSE: Duration = Duration::from_secs(10);
+/// The longest pause. A repair reads the whole segment.
+const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
+
+impl FailedRepairs {
+    /// Notes a failure at `now` on the monotonic clock. Returns whether the reason is another one than the last time.
+    pub fn note(&mut self, key: SegmentKey, reason: &str, now: Duration) -> bool {
+        let before = self.0.remove(&key);
+        let count = before.as_ref().map_or(0, |before| before.count) + 1;
+        let is_news = before.is_none_or(|before| before.reason != reason);
+        self.0.insert(key, FailedRepair { reason: reason.to_owned(), count, at: now });
+        is_news
+    }
+
+    /// Returns whether a segment may be repaired at `now`. No pause is longer than `interval`, in which the segment would be checked again.
+    pub fn is_due(&self, key: &SegmentKey, now: Duration, interval: Duration) -> bool {
+        self.0.get(key).is_none_or(|failure| {
+            let pause = FIRST_PAUSE.saturating_mul(1_u32.checked_shl(failure.count - 1).unwrap_or(u32::MAX));
+            now >= failure.at.saturating_add(pause.min(LONGEST_PAUSE).min(interval))
+        })
+    }
+
+    /// Forgets the failures of a segment, because it was repaired.
+    pub fn forget(&mut self, key: &SegmentKey) {
+        self.0.remove(key);
+    }
+
+    /// Forgets the segments for which `is_damaged` is `false`: they have left their logs.
+    pub fn keep_only(&mut self, is_damaged: impl Fn(&SegmentKey) -> bool) {
+        self.0.retain(|key, _| is_damaged(key));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repair_is_tried_ever_more_seldom_and_each_reason_reported_once() {
+        let (mut failures, key) = (FailedRepairs::default(), (TopicId::default(), PartitionIndex(0), Offset(7)));
+        let (mut now, week) = (Duration::ZERO, Duration::from_secs(7 * 24 * 3600));
+        let mut pauses = Vec::new();
+        for attempt in 0..12 {
+            let reason = if attempt < 6 { "it doesn't respond" } else { "it lacks records" };
+            assert_eq!(failures.note(key, reason, now), attempt == 0 || attempt == 6);
+            let failed = now;
+            while !failures.is_due(&key, now, week) {
+                now += Duration::from_secs(10);
+            }
+            pauses.push((now - failed).as_secs());
+        }
+        assert_eq!(pauses, [10, 20, 40, 80, 160, 320, 640, 1280, 2560, 3600, 3600, 3600]);
+        failures.note(key, "", now);
+        assert!(failures.is_due(&key, now + Duration::from_secs(1), Duration::from_secs(1)));
+        failures.keep_only(|_| false);
+        assert!(failures.is_due(&key, now, week));
+    }
+}

@@ -1,0 +1,97 @@
+//! Reads partitions on other brokers, for repairs.
+//!
+//! The requests are those of a consumer of committed records. Every replica answers them from Fetch 11 on (KIP-392), whether it leads the
+//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too.
+
+use std::io;
+use std::time::Duration;
+
+use record::{BrokerId, Offset, ProducerId};
+use storage::{AbortedTransaction, ReplicaRecords};
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::sleep;
+use wire::ErrorCode;
+use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+
+use crate::broker_connections::{BrokerConnections, BrokerRoute};
+use crate::fetch::READ_COMMITTED;
+use crate::maintenance::stop_signal::StopSignal;
+use crate::replica_fetcher::PartitionKey;
+
+/// The connections to other brokers for one repair. They open with the first read.
+pub struct RemoteReplicas<'a> {
+    links: BrokerConnections,
+    runtime: Runtime,
+    stop: &'a StopSignal,
+}
+
+/// The size of one response in bytes, unless a single batch is larger.
+const READ_BYTES: i32 = 1 << 20;
+/// The longest time in milliseconds for which a replica waits until its high watermark has passed the requested offset.
+const WAIT_MS: i32 = 500;
+/// The time between two looks at the signal that ends the thread.
+const STOP_CHECK: Duration = Duration::from_millis(50);
+
+impl RemoteReplicas<'_> {
+    /// Prepares connections along `route`. Reads end when `stop` is set.
+    pub fn new<'a>(route: &BrokerRoute, stop: &'a StopSignal) -> io::Result<RemoteReplicas<'a>> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        Ok(RemoteReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
+    }
+
+    /// Reads the records that `broker` has of a partition from an offset on.
+    ///
+    /// # Errors
+    /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help.
+    pub fn read(&self, broker: BrokerId, (topic_id, index): PartitionKey, from: Offset) -> io::Result<ReplicaRecords> {
+        let partition = FetchPartition {
+            partition: index.0,
+            fetch_offset: from.0,
+            partition_max_bytes: READ_BYTES,
+            ..FetchPartition::default()
+        };
+        let request = FetchRequest {
+            max_wait_ms: WAIT_MS,
+            min_bytes: 1,
+            max_bytes: READ_BYTES,
+            isolation_level: READ_COMMITTED,
+            topics: vec![FetchTopic { topic: "", topic_id, partitions: vec![partition].into() }].into(),
+            ..FetchRequest::default()
+        };
+        let frame = self.runtime.block_on(async {
+            tokio::select! {
+                frame = self.links.call(broker, &request) => {
+                    frame.ok_or_else(|| io::Error::other("it doesn't respond"))
+                }
+                () = self.stopped() => Err(io::ErrorKind::Interrupted.into()),
+            }
+        })?;
+        records(&frame.read().map_err(io::Error::other)?)
+    }
+
+    async fn stopped(&self) {
+        while !self.stop.wait(Duration::ZERO) {
+            sleep(STOP_CHECK).await;
+        }
+    }
+}
+
+/// Returns the records in the response to a fetch of one partition.
+fn records(response: &FetchResponse<'_>) -> io::Result<ReplicaRecords> {
+    let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
+    let code = data.as_ref().map_or(response.error_code, |data| data.error_code);
+    let Some(data) = data.filter(|_| code == ErrorCode::NONE) else {
+        return Err(io::Error::other(format!("it responds {code}")));
+    };
+    let aborted = |aborted: fetch::AbortedTransaction| AbortedTransaction {
+        producer_id: ProducerId(aborted.producer_id),
+        first_offset: Offset(aborted.first_offset),
+        last_offset: Offset(i64::MAX),
+        last_stable_offset: Offset(data.last_stable_offset),
+    };
+    Ok(ReplicaRecords {
+        batches: data.records.and_then(|records| records.bytes()).unwrap_or_default().to_vec(),
+        aborted: data.aborted_transactions.iter().flatten().map(aborted).collect(),
+        end: Offset(data.last_stable_offset),
+    })
+}

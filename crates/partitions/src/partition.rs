@@ -1,0 +1,507 @@
+//! One partition of which this node has a replica: its log, its high watermark, and the requests that wait for either.
+//!
+//! The partition stays the same object while its leader changes. [`leading`] applies the roles that the metadata gives to this node.
+//! Only the leader takes records from producers.
+//!
+//! With a single replica, the high watermark is an end of the log. With several, the partition has a [`replication`] state, too.
+//!
+//! Event loops share a partition behind an `Arc`. An append holds the lock of the log ([`guarded_log`]), never across an `await`;
+//! readers take no lock. A flush syncs without that lock, on a thread of [`flushing`].
+
+mod ack_point;
+mod acknowledgement;
+mod cleaner_access;
+mod cleaner_state;
+mod election_report;
+mod errors;
+mod fetch_session_changes;
+mod flush_queue;
+mod follower;
+mod isr_change_queue;
+mod leader;
+mod leadership;
+mod log_bounds;
+mod log_lock;
+mod replication;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+mod transactions;
+mod waiters;
+
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use config::TopicConfig;
+use config::topic::Cleanup;
+use metrics::page_cache::CachedBytes;
+use metrics::partition_traffic::PartitionTraffic;
+use record::{LeaderEpoch, Offset, PartitionIndex, ProducedBatch, Rules, Timestamp, TopicId};
+use storage::{ActiveProducer, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader, Outcomes};
+use wire::ErrorCode;
+
+pub use ack_point::AckPoint;
+pub use acknowledgement::AckWaiter;
+use cleaner_state::CleanerState;
+pub use errors::{DeleteRecordsError, PartitionAppendError, PartitionEndError, RetentionError};
+pub use fetch_session_changes::SessionChanges;
+use flush_queue::FlushState;
+pub use flush_queue::{FLUSHES_MAX, FlushQueue};
+pub use follower::{FetchFrom, FollowerAppendError, LeaderBounds, RemovedFiles, Truncation};
+pub use isr_change_queue::IsrChangeQueue;
+pub use leadership::Tenure;
+use leadership::{Leadership, SharedLeadership};
+pub use log_lock::RetiredLog;
+use log_lock::{GuardedLog, LogState};
+use replication::Replication;
+pub use waiters::{WaiterId, Waiters};
+
+/// A partition of which this node has a replica, with its open log.
+pub struct Partition {
+    index: PartitionIndex,
+    topic_id: TopicId,
+    /// The leader epoch, and whether this node leads the partition. It changes only while `log` is locked.
+    leadership: SharedLeadership,
+    /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
+    replication: OnceLock<Box<Replication>>,
+    /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
+    exempts_adding: AtomicBool,
+    /// The queue of partitions whose in-sync set should change.
+    alterations: IsrChangeQueue<Partition>,
+    settings: ArcSwap<TopicSettings>,
+    log: GuardedLog,
+    reader: LogReader,
+    dir: Arc<LogDir>,
+    /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach all replicas
+    /// in sync.
+    fetch_waiters: Waiters,
+    /// The produce requests and the requests to group coordinators that wait until their records are on disk.
+    flush_waiters: Waiters,
+    flush_queue: FlushQueue<Partition>,
+    flush_state: FlushState,
+    /// The lock that is held while the log's files are synced. The kernel reports a write error to one sync only, so a second
+    /// sync at the same time could miss it and call the records durable.
+    syncing: Mutex<()>,
+    /// The log end offset of the partition at its latest failed flush. Records below this offset that were not on disk then can
+    /// never count as durable.
+    flush_failed_below: AtomicI64,
+    /// The number of times that records were removed from the end of the log, because the leader doesn't have them.
+    truncations: AtomicU64,
+    traffic: PartitionTraffic,
+    cached_bytes: CachedBytes,
+    cleaning: CleanerState,
+}
+
+/// The settings of a topic that apply now. All of its partitions share them.
+pub struct TopicSettings {
+    topic: TopicConfig,
+    log: Arc<LogConfig>,
+}
+
+/// The end up to which a client reads a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadEnd {
+    /// The high watermark: consumers read only records that all replicas in sync have.
+    HighWatermark,
+    /// The last stable offset: some consumers read only records of transactions that have ended.
+    LastStable,
+    /// The end of the log, up to which followers copy it.
+    LogEnd,
+}
+
+impl TopicSettings {
+    /// Creates the settings of a topic's partitions and logs from the configuration of the topic.
+    pub fn new(topic: TopicConfig) -> Arc<TopicSettings> {
+        Arc::new(TopicSettings { log: topic.log_config().into(), topic })
+    }
+
+    /// Returns the settings that the topic's logs need, such as the sizes of segments.
+    pub fn log(&self) -> &Arc<LogConfig> {
+        &self.log
+    }
+}
+
+impl Partition {
+    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::follow`] has applied its
+    /// metadata.
+    pub fn new(
+        index: PartitionIndex,
+        topic_id: TopicId,
+        settings: Arc<TopicSettings>,
+        log: Log,
+        flush_queue: FlushQueue<Partition>,
+        alterations: IsrChangeQueue<Partition>,
+    ) -> Partition {
+        Partition {
+            index,
+            topic_id,
+            leadership: SharedLeadership::default(),
+            replication: OnceLock::new(),
+            exempts_adding: AtomicBool::new(false),
+            alterations,
+            settings: ArcSwap::new(settings),
+            reader: log.reader(),
+            dir: Arc::clone(log.dir()),
+            log: GuardedLog::new(log),
+            fetch_waiters: Waiters::default(),
+            flush_waiters: Waiters::default(),
+            flush_queue,
+            flush_state: FlushState::default(),
+            syncing: Mutex::new(()),
+            flush_failed_below: AtomicI64::new(i64::MIN),
+            truncations: AtomicU64::new(0),
+            traffic: PartitionTraffic::default(),
+            cached_bytes: CachedBytes::default(),
+            cleaning: CleanerState::default(),
+        }
+    }
+
+    /// Returns the index of the partition in its topic.
+    pub fn index(&self) -> PartitionIndex {
+        self.index
+    }
+
+    /// Returns the id of the partition's topic.
+    pub fn topic_id(&self) -> TopicId {
+        self.topic_id
+    }
+
+    /// Returns the partition's present leader epoch.
+    pub fn leader_epoch(&self) -> LeaderEpoch {
+        self.leadership.load().epoch
+    }
+
+    /// Returns the present tenure, which changes when this node begins or ceases to lead the partition.
+    pub fn tenure(&self) -> Tenure {
+        self.leadership.tenure()
+    }
+
+    /// Returns whether this node leads the partition, so that clients may write to it and read from it.
+    pub fn is_led_here(&self) -> bool {
+        self.leadership.load().is_here
+    }
+
+    /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1 matches every
+    /// other.
+    ///
+    /// # Errors
+    /// FENCED_LEADER_EPOCH when the client's metadata is older than the broker's, UNKNOWN_LEADER_EPOCH when it is newer, and
+    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none.
+    pub fn check_leader(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
+        let leadership = self.leadership.load();
+        leadership.check_epoch(known)?;
+        leadership.is_here.then_some(()).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+    }
+
+    /// Checks that the partition is in the leader epoch that a client knows, whoever leads it. An epoch of -1 matches every other.
+    ///
+    /// # Errors
+    /// FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH, as for [`Partition::check_leader`].
+    pub fn check_epoch(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
+        self.leadership.load().check_epoch(known)
+    }
+
+    /// Returns the topic's `file.delete.delay.ms`: the time between a deletion and the removal of the files.
+    pub fn file_delete_delay(&self) -> Duration {
+        self.settings.load().topic.file_delete_delay
+    }
+
+    /// Returns the policies of the topic's `cleanup.policy`.
+    pub fn cleanup(&self) -> Cleanup {
+        self.settings.load().topic.cleanup
+    }
+
+    /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed timestamps.
+    pub fn rules(&self, now: Timestamp) -> Rules {
+        let settings = self.settings.load();
+        let topic = &settings.topic;
+        Rules {
+            max_message_bytes: topic.max_message_bytes,
+            max_segment_bytes: topic.segment_bytes,
+            now,
+            timestamp_before_max_ms: topic.timestamp_before_max_ms,
+            timestamp_after_max_ms: topic.timestamp_after_max_ms,
+            timestamp_type: topic.timestamp_type,
+            encoding: topic.encoding(),
+            keys_required: topic.cleanup.compacts,
+            headers_are_right: true,
+        }
+    }
+
+    /// Appends `batches` in order, with one write, and adds the outcome of each to `outcomes`. Requests a flush where an
+    /// acknowledgement guarantees that records are on disk. Returns the state that the partition must reach before any of the batches
+    /// is acknowledged; see [`Partition::acknowledgement`].
+    ///
+    /// # Errors
+    /// This node doesn't lead the partition, or the log took no batch.
+    pub fn append(
+        self: &Arc<Self>,
+        batches: &[ProducedBatch<'_>],
+        now: Timestamp,
+        outcomes: &mut Outcomes,
+    ) -> Result<AckPoint, PartitionAppendError> {
+        let decided = outcomes.len();
+        let (appended, tenure) = self.log.with(|log| {
+            let Leadership { epoch, is_here } = self.leadership.load();
+            if !is_here {
+                return Err(PartitionAppendError::NotLeader);
+            }
+            let appended = log.append(batches, epoch, now, outcomes);
+            self.traffic.appended(batches, &outcomes[decided..]);
+            Ok((appended, self.leadership.tenure()))
+        })??;
+        self.log_has_grown();
+        appended?;
+        // A duplicate waits, too: the batch that it repeats may not be safe yet.
+        Ok(self.ack_point_in(tenure))
+    }
+
+    /// Returns the state that the partition must reach before a client may learn of its present records. Requests a flush if one is
+    /// needed for that.
+    pub fn ack_point(self: &Arc<Self>) -> AckPoint {
+        self.ack_point_in(self.leadership.tenure())
+    }
+
+    fn ack_point_in(self: &Arc<Self>, tenure: Tenure) -> AckPoint {
+        let end = self.reader.end().offset;
+        let durable = self.settings.load().log.durable_before_ack(end);
+        if durable > self.reader.durable_end().offset {
+            self.flush_queue.add(self);
+        }
+        AckPoint { durable, committed: self.replication.get().map(|_| end), tenure }
+    }
+
+    /// Syncs all records of the log to the disk, and wakes the requests that wait for that. Blocks. The threads of the
+    /// [`FlushQueue`] call it, and the log cleaner.
+    pub fn flush(&self) {
+        let end = self.reader.end().offset;
+        match self.sync() {
+            Ok(()) => self.flush_waiters.notify(self.reader.durable_end().offset),
+            Err(error) => {
+                tracing::error!(
+                    partition = self.index.0,
+                    %error,
+                    "the disk failed to sync records; they are not acknowledged"
+                );
+                self.flush_failed_below.fetch_max(end.0, Ordering::AcqRel);
+                self.flush_waiters.notify_all();
+            }
+        }
+        self.advance_high_watermark();
+    }
+
+    /// Syncs all records of the log to the disk, without waking any request. Blocks.
+    pub fn sync(&self) -> Result<(), CloseError> {
+        let _syncing = self.lock_syncing();
+        self.sync_locked()
+    }
+
+    /// Syncs the log to the disk. The caller holds the lock `syncing`.
+    fn sync_locked(&self) -> Result<(), CloseError> {
+        let begun = self.log.with(|log| log.is_unflushed().then(|| log.begin_flush()).transpose());
+        // Without a log there is nothing to sync.
+        let Some(flush) = begun.unwrap_or(Ok(None))? else { return Ok(()) };
+        flush.run()?;
+        self.end_flush(flush);
+        Ok(())
+    }
+
+    fn lock_syncing(&self) -> MutexGuard<'_, ()> {
+        self.syncing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins a flush of the log that a sync of the whole filesystem completes; `None` when the log has nothing to sync. Pass the
+    /// result to [`Partition::end_flush`] after that sync.
+    pub fn begin_common_flush(&self) -> Option<Flush> {
+        self.log.with(|log| log.is_unflushed().then(|| log.begin_common_flush())).ok().flatten()
+    }
+
+    /// Records that the files of `flush` were synced, so that the records count as durable.
+    pub fn end_flush(&self, flush: Flush) {
+        // A log that was taken away meanwhile needs no durable end here.
+        let _ = self.log.with(|log| log.end_flush(flush));
+    }
+
+    /// Requests a flush if the log has begun a new segment since the last one, so that recovery after a crash can skip the older
+    /// segments: it skips only segments that are on disk.
+    pub fn flush_rolled(self: &Arc<Self>) {
+        self.flush_if(Log::has_unflushed_roll);
+    }
+
+    /// Requests a flush of the log if `flush.messages` or `flush.ms` demand one at `now`.
+    pub fn flush_if_due(self: &Arc<Self>, now: Timestamp) {
+        self.flush_if(|log| log.flush_due(now));
+    }
+
+    fn flush_if(self: &Arc<Self>, is_due: impl FnOnce(&Log) -> bool) {
+        if let Ok(true) = self.log.with(|log| is_due(log)) {
+            self.flush_queue.add(self);
+        }
+    }
+
+    /// Applies changed settings of the topic, from the next batch on.
+    pub fn set_config(&self, settings: Arc<TopicSettings>) {
+        // With `flush.messages=1` the high watermark is the durable end. It must never go back, so the log is made durable first.
+        let becomes_durable = settings.log.flush_messages == 1 && self.settings.load().log.flush_messages != 1;
+        // Other changes need not wait for a flush that is running.
+        let syncing = becomes_durable.then(|| self.lock_syncing());
+        let mut flushed = if syncing.is_some() { self.sync_locked() } else { Ok(()) };
+        // Fails only for a log that was taken away, which needs no settings.
+        let _ = self.log.with(|log| {
+            if syncing.is_some() && flushed.is_ok() {
+                // Few records came since the flush above. Appends wait for this one.
+                flushed = flush_now(log);
+            }
+            if let Err(error) = &flushed {
+                tracing::error!(
+                    partition = self.index.0,
+                    %error,
+                    "the disk failed to sync the log before its topic's new settings took effect"
+                );
+            }
+            log.set_config(Arc::clone(&settings.log));
+            // Stored under the lock: no append may come between the flush and the new rule for acknowledgements.
+            self.settings.store(settings);
+        });
+        self.advance_high_watermark();
+    }
+
+    /// Removes the state of idempotent producers that appended nothing for `producer.id.expiration.ms`.
+    pub fn expire_producers(&self, now: Timestamp) {
+        // A log that was taken away has no producers here.
+        let _ = self.log.with(|log| log.expire_producers(now));
+    }
+
+    /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone: its high watermark
+    /// is the log end offset, or the durable end if an acknowledgement guarantees that records are on disk.
+    pub fn high_watermark(&self) -> LogPosition {
+        match self.replication.get() {
+            None => self.reader.visible_end(&self.settings.load().log),
+            Some(replication) => replication.high_watermark(),
+        }
+    }
+
+    /// Returns the present position of an end up to which clients read the partition.
+    pub fn read_end(&self, end: ReadEnd) -> LogPosition {
+        match end {
+            ReadEnd::HighWatermark => self.high_watermark(),
+            ReadEnd::LastStable => self.last_stable(),
+            ReadEnd::LogEnd => self.reader.end(),
+        }
+    }
+
+    /// Returns the first offset of the partition's log.
+    pub fn log_start_offset(&self) -> Offset {
+        self.reader.log_start_offset()
+    }
+
+    /// Returns the reader of the partition's log. It reads up to the log end; for consumers, the caller must stop at the high
+    /// watermark.
+    pub fn reader(&self) -> &LogReader {
+        &self.reader
+    }
+
+    /// Returns the counters of the records that were appended to the partition and fetched from it.
+    pub fn traffic(&self) -> &PartitionTraffic {
+        &self.traffic
+    }
+
+    /// Returns the number of the log's bytes in the page cache, as the latest scrape has found it.
+    pub fn cached_bytes(&self) -> &CachedBytes {
+        &self.cached_bytes
+    }
+
+    /// Returns the registrations of fetches that wait until `end` rises. Those of followers are woken also when the high watermark
+    /// rises. Returns `None` for followers of a partition that has none.
+    pub fn waiters(&self, end: ReadEnd) -> Option<&Waiters> {
+        match end {
+            ReadEnd::HighWatermark | ReadEnd::LastStable => Some(&self.fetch_waiters),
+            ReadEnd::LogEnd => self.replication.get().map(|replication| &replication.follower_waiters),
+        }
+    }
+
+    /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without followers.
+    pub fn start_waiters(&self) -> Option<&Waiters> {
+        self.replication.get().map(|replication| &replication.start_waiters)
+    }
+
+    /// Returns the idempotent producers whose state the log keeps, ordered by producer id.
+    pub fn active_producers(&self) -> Result<Vec<ActiveProducer>, PartitionAppendError> {
+        self.log.with(|log| log.active_producers().collect())
+    }
+
+    /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request that waits
+    /// for the partition, which then fails.
+    pub fn retire(&self) -> RetiredLog {
+        let retired = self.log.retire(LogState::Retired);
+        self.wake_all();
+        retired
+    }
+
+    /// Takes the partition out of service, because now only other brokers have replicas of it. Wakes every request that waits for
+    /// the partition; clients then refresh their metadata and find the partition there.
+    pub fn retire_replica(&self) -> RetiredLog {
+        let retired = self.log.retire(LogState::Moved);
+        self.wake_all();
+        retired
+    }
+
+    /// Takes the partition out of service and returns its log, to be replaced by the copy in another log directory. Wakes every
+    /// request that waits for the partition; clients then refresh their metadata and find the partition again. Returns `None`,
+    /// and changes nothing, when the log is broken or already taken away.
+    pub fn retire_to_move(&self) -> Option<Log> {
+        self.note_high_watermark();
+        let log = self.log.take_to_move()?;
+        self.wake_all();
+        Some(log)
+    }
+
+    fn wake_all(&self) {
+        self.wake_fetches();
+        self.flush_waiters.notify_all();
+        if let Some(replication) = self.replication.get() {
+            replication.start_waiters.notify_all();
+        }
+    }
+
+    /// Wakes all fetches that wait for the partition, and the requests that wait for the high watermark.
+    fn wake_fetches(&self) {
+        self.fetch_waiters.notify_all();
+        if let Some(replication) = self.replication.get() {
+            replication.follower_waiters.notify_all();
+        }
+    }
+
+    /// Returns the error for a request that finds the partition out of service.
+    pub fn retired_error(&self) -> PartitionAppendError {
+        self.log.state().error()
+    }
+
+    /// Returns whether the partition is out of service: its topic is deleted, its log was moved, or the node is stopping.
+    pub fn is_retired(&self) -> bool {
+        self.log.state().is_retired()
+    }
+
+    /// Returns whether the partition serves clients: it is in service, and this node leads it.
+    pub fn is_served(&self) -> bool {
+        !self.is_retired() && self.is_led_here()
+    }
+}
+
+impl AsRef<FlushState> for Partition {
+    fn as_ref(&self) -> &FlushState {
+        &self.flush_state
+    }
+}
+
+/// Syncs the log to the disk while the caller holds its lock, so appends wait.
+fn flush_now(log: &mut Log) -> Result<(), CloseError> {
+    let flush = log.begin_flush()?;
+    flush.run()?;
+    log.end_flush(flush);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

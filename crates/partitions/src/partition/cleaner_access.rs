@@ -1,0 +1,50 @@
+//! Gives the log cleaner and the scrubber what they need of a partition.
+
+use record::Timestamp;
+use storage::{Compaction, CompactionRules, DirtyPart, ReadError, Scrub};
+
+use super::Partition;
+use super::cleaner_state::CleanerState;
+
+impl Partition {
+    /// Returns the state of the partition's log for the log cleaner.
+    pub fn cleaning(&self) -> &CleanerState {
+        &self.cleaning
+    }
+
+    /// Blocks until the sealed segments of the log are durable, or the disk has failed to sync them.
+    pub fn await_rolled(&self) {
+        if self.log.with(|log| log.has_unflushed_roll()).is_ok_and(|is_unflushed| is_unflushed) {
+            // Waits for a flush that is running, and finds nothing left to sync if that one has covered the log.
+            self.flush();
+        }
+    }
+
+    /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed and stable.
+    pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyPart, ReadError> {
+        let compacted_to = self.dir.compacted_to(&self.reader.log_name())?;
+        self.reader.dirty_part(compacted_to, self.last_stable().offset, &self.compaction_rules(), now)
+    }
+
+    /// Returns the topic's settings for compactions.
+    pub fn compaction_rules(&self) -> CompactionRules {
+        self.settings.load().topic.compaction
+    }
+
+    /// Returns the dirty part of the log above which it is compacted (`min.cleanable.dirty.ratio`).
+    pub fn min_dirty_ratio(&self) -> f64 {
+        self.settings.load().topic.min_dirty_ratio
+    }
+
+    /// Returns the log for a compaction; `None` if the partition is out of service. The compaction keeps all
+    /// tombstones and markers while a follower copies the log.
+    pub fn compaction(&self) -> Option<Compaction> {
+        let is_copied = self.replication.get().and_then(|of| of.with_leader(|leader| leader.has_copying_follower()));
+        self.log.with(|log| log.compaction().keeping_deletions(is_copied == Some(true))).ok()
+    }
+
+    /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.
+    pub fn scrub(&self) -> Option<Scrub> {
+        self.log.with(|log| log.scrub()).ok()
+    }
+}

@@ -1,0 +1,372 @@
+//! The follower's side of a partition: where it continues to copy its leader's log, and how it applies the leader's responses.
+//!
+//! Every change of the log checks the leader epoch under the lock of the log. So nothing that an earlier leader has sent gets into
+//! the log after a change of leaders (KIP-101).
+
+mod truncated_records;
+
+use std::future::Future;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll};
+
+use net::wake::Wake;
+use record::{BrokerId, FinishedBatches, FinishedError, LeaderEpoch, Offset, Timestamp};
+use replica::{EpochEnd, Realignment, truncation};
+use storage::{AppendError, AppendFinishedError, Log};
+
+use super::Partition;
+use super::errors::PartitionAppendError;
+use super::leadership::Leadership;
+use super::replication::FollowerState;
+use super::waiters::WaiterId;
+pub use truncated_records::RemovedFiles;
+
+/// The place at which a follower continues to copy its leader's log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FetchFrom {
+    /// The leader epoch that the follower knows.
+    pub epoch: LeaderEpoch,
+    /// The end of the follower's log. A fetch from there acknowledges all records before.
+    pub end: Offset,
+    /// The leader epoch of the last record in the follower's log; -1 if there is none. It shows the leader whether the logs
+    /// diverge.
+    pub last_epoch: LeaderEpoch,
+    /// The first offset of the follower's log.
+    pub log_start: Offset,
+}
+
+/// The offsets of a leader's log that its followers take over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeaderBounds {
+    /// The offset below which all records are committed.
+    pub high_watermark: Offset,
+    /// The first offset of the leader's log. The records before are deleted.
+    pub log_start: Offset,
+}
+
+/// The removal of records that a follower has and its leader has not.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Truncation {
+    /// The end of the log before.
+    pub from: Offset,
+    /// The end of the log now.
+    pub to: Offset,
+    /// `true` if committed records were removed: the leader was elected without them.
+    pub lost_committed: bool,
+    /// The files that have left the log.
+    pub removed: RemovedFiles,
+}
+
+/// The reason why a follower doesn't apply a response of its leader.
+#[derive(Debug, thiserror::Error)]
+pub enum FollowerAppendError {
+    /// The leader or its epoch has changed since the fetch.
+    #[error("the leader epoch has changed since the fetch")]
+    OtherEpoch,
+    /// The follower's log has changed since the fetch, so the response doesn't continue it.
+    #[error("the log has ended at offset {end} since the fetch from offset {fetched}")]
+    OtherEnd {
+        /// The offset of the fetch.
+        fetched: Offset,
+        /// The present end of the log.
+        end: Offset,
+    },
+    /// The leader has records of a later leader epoch, which the follower doesn't know yet.
+    #[error("the leader has records of epoch {0}, which this node doesn't know yet")]
+    LaterEpoch(LeaderEpoch),
+    /// The partition is out of service on this node.
+    #[error(transparent)]
+    Unavailable(PartitionAppendError),
+    /// The leader's records are damaged or in the wrong order.
+    #[error(transparent)]
+    Invalid(#[from] FinishedError),
+    /// The leader's response has bytes, but no whole batch.
+    #[error("the leader sent only a part of the batch at offset {0}")]
+    Cut(Offset),
+    /// The leader's records don't continue the log.
+    #[error("the leader's records don't continue the log: {0}")]
+    Misplaced(AppendFinishedError),
+    /// The leader claims that the logs diverge, but names no difference.
+    #[error("the leader names epoch {} and offset {} as the place where the logs diverge, but they agree up to there", .0.epoch, .0.end)]
+    NoDivergence(EpochEnd),
+    /// The log can't be written, for example because the disk is full.
+    #[error(transparent)]
+    Log(AppendError),
+}
+
+impl From<AppendFinishedError> for FollowerAppendError {
+    fn from(error: AppendFinishedError) -> FollowerAppendError {
+        match error {
+            AppendFinishedError::Append(error) => FollowerAppendError::Log(error),
+            misplaced => FollowerAppendError::Misplaced(misplaced),
+        }
+    }
+}
+
+impl From<AppendError> for FollowerAppendError {
+    fn from(error: AppendError) -> FollowerAppendError {
+        FollowerAppendError::Log(error)
+    }
+}
+
+impl Partition {
+    /// Returns the place at which this follower continues to copy; `None` if this node leads the partition, or its log is out of
+    /// service.
+    pub fn fetch_from(&self) -> Option<FetchFrom> {
+        let place = self.log.with(|log| {
+            let Leadership { epoch, is_here } = self.leadership.load();
+            let (log_start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
+            let last_epoch = if end > log_start { log.epoch_at(Offset(end.0 - 1)) } else { LeaderEpoch::NONE };
+            (!is_here).then_some(FetchFrom { epoch, end, last_epoch, log_start })
+        });
+        place.ok().flatten()
+    }
+
+    /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's high watermark
+    /// and log start offset. Returns the files that have left the log.
+    ///
+    /// If the leader has compacted records that this follower never saw, the log begins anew instead: they may have
+    /// been tombstones or markers ([`replica::has_gap`]).
+    ///
+    /// Requests a flush if acknowledged records must be on disk: see [`Partition::has_safe_copies`].
+    ///
+    /// # Errors
+    /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the batches.
+    pub fn append_copies(
+        self: &Arc<Self>,
+        fetched: &FetchFrom,
+        records: &[u8],
+        leader: LeaderBounds,
+        now: Timestamp,
+    ) -> Result<RemovedFiles, FollowerAppendError> {
+        let batches = FinishedBatches::check(records)?;
+        match batches.last() {
+            Some(last) if last.partition_leader_epoch > fetched.epoch => {
+                return Err(FollowerAppendError::LaterEpoch(last.partition_leader_epoch));
+            }
+            // Every response holds the first batch as a whole, or nothing.
+            None if !records.is_empty() => return Err(FollowerAppendError::Cut(fetched.end)),
+            _ => {}
+        }
+        let mut removed = self.change_copy(fetched.epoch, |log, copy| {
+            let end = self.reader.end().offset;
+            if end != fetched.end {
+                return Err(FollowerAppendError::OtherEnd { fetched: fetched.end, end });
+            }
+            let topic = &self.settings.load().topic;
+            let rules = (fetched.epoch, &topic.compaction);
+            if topic.cleanup.compacts && truncated_records::may_miss_deletions(log, copy, &batches, rules, now) {
+                self.truncations.fetch_add(1, Ordering::SeqCst);
+                let start = leader.log_start.max(self.log_start_offset()).min(end);
+                return Ok(truncated_records::copy_anew(log, copy, start)?);
+            }
+            let appended = log.append_finished(&batches, now);
+            let has_all = batches.is_empty() && end >= leader.high_watermark;
+            // Also after a full disk has refused the batches, because it may make room.
+            let settled = truncated_records::settle(log, copy, has_all);
+            appended?;
+            self.traffic.copied(batches.bytes().len() as u64);
+            Ok(settled?)
+        })?;
+        if !batches.is_empty() {
+            self.log_has_grown();
+            self.flush_copies();
+        }
+        self.leaders_high_watermark(leader.high_watermark);
+        self.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.reader.end().offset.0)));
+        // Records that aren't committed here yet can't be deleted there.
+        let start = leader.log_start.min(self.high_watermark().offset);
+        if start > self.log_start_offset() {
+            removed.files.extend(self.advance_start(start, now).map_err(unavailable)?);
+        }
+        Ok(removed)
+    }
+
+    /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging epoch in the
+    /// response to a fetch in `epoch`. The logs may still differ afterwards, and then the next response says so.
+    pub fn truncate_diverging(&self, epoch: LeaderEpoch, leaders: EpochEnd) -> Result<Truncation, FollowerAppendError> {
+        self.truncate_copy(epoch, |log, copy, end| {
+            let own = log.end_of_epoch(leaders.epoch).map(|(epoch, end)| EpochEnd { epoch, end });
+            let to = truncation(leaders, own, end);
+            if to >= end {
+                return Err(FollowerAppendError::NoDivergence(leaders));
+            }
+            Ok(truncated_records::truncate(log, copy, to, self.high_watermark().offset)?)
+        })
+    }
+
+    /// Brings this log into the range of the leader's log, which begins and ends at these offsets, after the leader has refused a
+    /// fetch in `epoch` because of its offset or its last leader epoch.
+    pub fn realign(
+        &self,
+        epoch: LeaderEpoch,
+        leaders_start: Offset,
+        leaders_end: Offset,
+    ) -> Result<Truncation, FollowerAppendError> {
+        self.truncate_copy(epoch, |log, copy, end| {
+            let start = self.log_start_offset();
+            if end > start && log.epoch_at(end + -1) > epoch {
+                // The cluster metadata went back to an earlier state. Its present epoch may be given for the second
+                // time, so records of that epoch can't be compared either.
+                let to = log.end_of_epoch(LeaderEpoch(epoch.0 - 1)).map_or(start, |(_, end)| end);
+                return Ok(truncated_records::truncate(log, copy, to, end)?);
+            }
+            Ok(match Realignment::new(end, leaders_start, leaders_end) {
+                Realignment::TruncateTo(to) => {
+                    truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
+                }
+                Realignment::RestartAt(at) => RemovedFiles::deleted(log.truncate_fully_and_start_at(at)?),
+                Realignment::Nothing => RemovedFiles::default(),
+            })
+        })
+    }
+
+    /// Removes everything from the first damaged record on, so that this follower copies it from its leader again. A fetch from the end
+    /// of the log would acknowledge the lost records. Returns the files that are no longer needed.
+    ///
+    /// Does nothing while the cluster relies on the replica of this node, the broker `this`, because it is in sync or may lead. After a
+    /// crash it is neither.
+    pub fn drop_damage(&self, assignment: &metadata::Partition, this: BrokerId) -> Vec<PathBuf> {
+        let is_relied_on = assignment.isr.contains(&this) || assignment.elr().contains(&this);
+        if is_relied_on || assignment.leader.is_none_or(|leader| leader == this) {
+            return Vec::new();
+        }
+        let truncated = self.truncate_copy(assignment.leader_epoch, |log, copy, _| {
+            if log.damage().is_empty() {
+                return Ok(RemovedFiles::default());
+            }
+            copy.may_have_previous = true;
+            Ok(RemovedFiles::deleted(log.truncate_damage()?))
+        });
+        match truncated {
+            Ok(Truncation { from, to, removed, .. }) => {
+                if from != to {
+                    let log = self.reader.log_name();
+                    tracing::warn!(log, %from, %to, "a damaged replica is copied from its leader again, from the damage on");
+                }
+                removed.files
+            }
+            Err(error) => {
+                tracing::error!(log = self.reader.log_name(), %error, "the damaged end of a replica could not be removed");
+                Vec::new()
+            }
+        }
+    }
+
+    /// Returns whether the leader may learn of the end of this log. That is false while an acknowledgement guarantees that records
+    /// are on disk and the last ones are not: a fetch would acknowledge them.
+    pub fn has_safe_copies(&self) -> bool {
+        self.safe_copies_end() <= self.reader.durable_end().offset
+    }
+
+    /// Returns whether the leader may learn of the end of this log, as [`Partition::has_safe_copies`] does. Requests a flush otherwise.
+    pub fn flush_copies(self: &Arc<Self>) -> bool {
+        let is_safe = self.has_safe_copies();
+        if !is_safe {
+            self.flush_queue.add(self);
+        }
+        is_safe
+    }
+
+    /// Waits until [`Partition::has_safe_copies`], or until the flush for it has failed.
+    pub async fn safe_copies(&self) {
+        SafeCopies { partition: self, waiter: None }.await;
+    }
+
+    /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied from its leader.
+    pub fn is_throttled_follower(&self, this: BrokerId) -> bool {
+        self.settings.load().topic.throttled_followers.contains(self.index, this)
+    }
+
+    /// Returns the number of times that records were removed from the end of this log. A copy in another log directory is useless
+    /// after that.
+    pub fn truncations(&self) -> u64 {
+        self.truncations.load(Ordering::SeqCst)
+    }
+
+    fn safe_copies_end(&self) -> Offset {
+        self.settings.load().log.durable_before_ack(self.reader.end().offset)
+    }
+
+    /// Calls `work` with the log, its state and its end if this node still follows the leader of `epoch`. `work` removes
+    /// records.
+    fn truncate_copy(
+        &self,
+        epoch: LeaderEpoch,
+        work: impl FnOnce(&mut Log, &mut FollowerState, Offset) -> Result<RemovedFiles, FollowerAppendError>,
+    ) -> Result<Truncation, FollowerAppendError> {
+        let committed = self.high_watermark().offset;
+        let truncated = self.change_copy(epoch, |log, copy| {
+            let from = self.reader.end().offset;
+            let removed = work(log, copy, from);
+            let to = self.reader.end().offset;
+            if to != from {
+                self.truncations.fetch_add(1, Ordering::SeqCst);
+            }
+            Ok(Truncation { from, to, lost_committed: to < committed, removed: removed? })
+        });
+        // The high watermark must not exceed the new end.
+        self.leaders_high_watermark(Offset(0));
+        truncated
+    }
+
+    /// Calls `work` with the log and its state, under the lock of the log, if this node still follows the leader of `epoch`.
+    fn change_copy<T>(
+        &self,
+        epoch: LeaderEpoch,
+        work: impl FnOnce(&mut Log, &mut FollowerState) -> Result<T, FollowerAppendError>,
+    ) -> Result<T, FollowerAppendError> {
+        let changed = self.log.with(|log| match (self.leadership.load(), self.replication.get()) {
+            (Leadership { epoch: present, is_here: false }, Some(replication)) if present == epoch => {
+                work(log, &mut replication.copy_state())
+            }
+            _ => Err(FollowerAppendError::OtherEpoch),
+        });
+        changed.unwrap_or_else(|error| Err(unavailable(error)))
+    }
+}
+
+/// A future that completes when all copies are on disk where an acknowledgement guarantees that, or never will be.
+struct SafeCopies<'p> {
+    partition: &'p Partition,
+    waiter: Option<WaiterId>,
+}
+
+impl Future for SafeCopies<'_> {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        self.withdraw();
+        let partition = self.partition;
+        // Registers before it checks, so that no flush is missed. A waiter is woken when the durable end passes its offset.
+        let last = Offset(partition.safe_copies_end().0 - 1);
+        self.waiter = Some(partition.flush_waiters.register(last, Wake::of(cx)));
+        let is_over = partition.has_safe_copies() || partition.dir.failed() || partition.is_retired();
+        if is_over { Poll::Ready(()) } else { Poll::Pending }
+    }
+}
+
+impl SafeCopies<'_> {
+    fn withdraw(&mut self) {
+        self.waiter.take().into_iter().for_each(|waiter| self.partition.flush_waiters.withdraw(waiter));
+    }
+}
+
+impl Drop for SafeCopies<'_> {
+    fn drop(&mut self) {
+        self.withdraw();
+    }
+}
+
+fn unavailable(error: PartitionAppendError) -> FollowerAppendError {
+    match error {
+        PartitionAppendError::Log(error) => FollowerAppendError::Log(error),
+        error => FollowerAppendError::Unavailable(error),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,112 @@
+//! Decides what becomes of the records that a follower removes from its log.
+//!
+//! | records | what happens |
+//! |---|---|
+//! | The leader lacks them, and they are known not to be committed | deleted |
+//! | The leader lacks them, and they may be committed | moved to `quarantine/` |
+//! | The follower copies them again, because of damage or compaction | kept in `previous/` until that is done |
+//! | The leader has deleted them, by retention or DeleteRecords | deleted |
+
+use std::path::PathBuf;
+
+use record::planted::{self, Bug};
+use record::{FinishedBatches, LeaderEpoch, Offset, Timestamp};
+use replica::{FreshCopy, has_gap};
+use storage::{AppendError, CompactionRules, Log, Previous};
+
+use crate::partition::replication::FollowerState;
+
+/// The files that leave a follower's log by one change.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct RemovedFiles {
+    /// The renamed files of whole segments, which the caller removes after `file.delete.delay.ms`.
+    pub files: Vec<PathBuf>,
+    /// The directory that has got records which may be committed, and which the leader lacks.
+    pub quarantined: Option<PathBuf>,
+    /// `true` if the log has begun anew, to copy all records again.
+    pub is_copied_anew: bool,
+}
+
+impl RemovedFiles {
+    pub(super) fn deleted(files: Vec<PathBuf>) -> RemovedFiles {
+        RemovedFiles { files, ..RemovedFiles::default() }
+    }
+}
+
+/// Removes the records from `to` on, which the leader lacks. `high_watermark` is that of the follower.
+pub fn truncate(
+    log: &mut Log,
+    copy: &mut FollowerState,
+    to: Offset,
+    high_watermark: Offset,
+) -> Result<RemovedFiles, AppendError> {
+    let (reader, noted) = (log.reader(), log.may_be_committed()?);
+    let (start, end) = (reader.log_start_offset(), reader.end().offset);
+    let committed = high_watermark.max(copy.may_be_committed).max(noted).min(end);
+    let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
+    let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
+        let (dir, files) = log.truncate_to_quarantine(to)?;
+        RemovedFiles { files, quarantined: Some(dir), is_copied_anew: false }
+    } else {
+        RemovedFiles::deleted(log.truncate_to(to)?)
+    };
+    let end = reader.end().offset;
+    (copy.may_be_committed, copy.is_noted) = (copy.may_be_committed.min(end), false);
+    if noted > end {
+        // With the higher offset, a later truncation only keeps more than it must.
+        let _ = log.note_may_be_committed(end);
+    }
+    // The removed records have replaced older ones, which are the last ones of their keys again.
+    if was_compacted && end > start {
+        removed.files.extend(copy_anew(log, copy, start)?.files);
+        removed.is_copied_anew = true;
+    }
+    Ok(removed)
+}
+
+/// Returns whether the follower of a compacted topic must copy its log anew instead of appending `batches`, because
+/// it may have missed tombstones or markers. `epoch` is the present leader epoch.
+pub fn may_miss_deletions(
+    log: &Log,
+    copy: &mut FollowerState,
+    batches: &FinishedBatches<'_>,
+    (epoch, rules): (LeaderEpoch, &CompactionRules),
+    now: Timestamp,
+) -> bool {
+    if batches.is_empty() || planted::is(Bug::CompactionOutrunsReplicas) {
+        return false;
+    }
+    let reader = log.reader();
+    let end = reader.end().offset;
+    copy.fresh = match end == reader.log_start_offset() {
+        true => Some(FreshCopy::new(epoch, now)),
+        false if copy.is_in_sync => None,
+        false => copy.fresh.map(|fresh| fresh.advance(now)),
+    };
+    let may_pass = copy.fresh.is_some_and(|fresh| fresh.may_pass_gaps(epoch, rules.delete_retention_ms));
+    !may_pass && has_gap(end, batches.iter().map(|batch| *batch.header()))
+}
+
+/// Empties the log, so that the follower copies it again from `start` on.
+pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Result<RemovedFiles, AppendError> {
+    copy.may_have_previous = true;
+    let files = log.copy_anew(start)?;
+    // The replica lacks committed records, whatever its cluster metadata says so far.
+    *copy = FollowerState::new(Offset(0));
+    Ok(RemovedFiles { files, quarantined: None, is_copied_anew: true })
+}
+
+/// Gives up the old segments of a log that is copied again, if they are no longer needed. `has_all` says that the
+/// leader has no more records.
+pub fn settle(log: &mut Log, copy: &mut FollowerState, has_all: bool) -> Result<RemovedFiles, AppendError> {
+    if !copy.may_have_previous {
+        return Ok(RemovedFiles::default());
+    }
+    let previous = log.settle_previous(has_all)?;
+    copy.may_have_previous = previous == Previous::Needed;
+    Ok(match previous {
+        Previous::Needed => RemovedFiles::default(),
+        Previous::Gone(files) => RemovedFiles::deleted(files),
+        Previous::Quarantined(dir) => RemovedFiles { quarantined: Some(dir), ..RemovedFiles::default() },
+    })
+}

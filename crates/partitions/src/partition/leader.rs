@@ -1,0 +1,350 @@
+//! Applies the role that the cluster metadata gives to this node's replica, and keeps the leader's side of replication: the fetches
+//! of followers, the high watermark and the in-sync set.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use metadata::Image;
+use record::{BrokerId, LeaderEpoch, Offset};
+use replica::{Alteration, AlterationOutcome, FetchError, FollowerFetch, Leader, Progress, Term};
+use storage::{Log, LogPosition};
+use wire::ErrorCode;
+
+use super::leadership::Leadership;
+use super::replication::{FollowerState, Replication, position_in};
+use super::{Partition, ReadEnd};
+
+impl Partition {
+    /// Applies the newest metadata of the partition, from the next batch on: its leader, its leader epoch and its replicas. `this` is
+    /// the id of this node, and `now` the time on the monotonic clock. A change of the leadership wakes every request that waits for
+    /// the partition: if this node no longer leads it, they fail, and their clients look for the new leader.
+    pub fn follow(self: &Arc<Self>, assignment: &metadata::Partition, this: BrokerId, now: Duration) {
+        let (before, next) = (self.leadership.load(), Leadership::of(assignment, this));
+        let is_replicated = assignment.replicas.len() > 1 || self.replication.get().is_some();
+        if before == next && !is_replicated {
+            return;
+        }
+        let apply = |log: Option<&Log>| {
+            if is_replicated {
+                self.replicate(log, next, assignment, this, now);
+            }
+            self.leadership.store(next);
+        };
+        // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there are no batches.
+        self.log.with(|log| apply(Some(log))).unwrap_or_else(|_| apply(None));
+        // Fewer replicas may be in sync, which the high watermark no longer waits for.
+        self.advance_high_watermark();
+        self.call_for_fetches();
+        if before != next {
+            self.wake_all();
+        }
+    }
+
+    /// Applies the role `next` to the state that the partition has with several replicas. The caller holds the lock of the log.
+    fn replicate(
+        self: &Arc<Self>,
+        log: Option<&Log>,
+        next: Leadership,
+        assignment: &metadata::Partition,
+        this: BrokerId,
+        now: Duration,
+    ) {
+        let replication = self.replication.get_or_init(|| {
+            let copy = FollowerState::new(self.may_be_committed_at_first(log));
+            Box::new(Replication::new(self.committed_before_replication(), copy))
+        });
+        replication.copy_state().set_in_sync(assignment.isr.contains(&this));
+        if !next.is_here {
+            return replication.stop_leading();
+        }
+        if let Some(log) = log.filter(|_| next != self.leadership.load()) {
+            report_previous(log, &mut replication.copy_state());
+        }
+        // A leader that gets its first followers has committed everything so far on its own.
+        let epoch_start = match next == self.leadership.load() {
+            true => replication.high_watermark(),
+            false => self.reader.end(),
+        };
+        let term = Term {
+            leader_epoch: assignment.leader_epoch,
+            partition_epoch: assignment.partition_epoch,
+            replicas: assignment.replicas.to_vec(),
+            adding: assignment.adding_replicas().to_vec(),
+            isr: assignment.isr.to_vec(),
+        };
+        if replication.lead(this, term, epoch_start, now) {
+            // A follower that has all records may not fetch again soon.
+            self.alterations.add(self);
+        }
+    }
+
+    /// Returns the high watermark with which the partition begins to have several replicas: its own if it has served clients alone,
+    /// otherwise that of the latest checkpoint.
+    fn committed_before_replication(&self) -> LogPosition {
+        if self.is_led_here() {
+            return self.reader.visible_end(&self.settings.load().log);
+        }
+        let (start, end) = (self.reader.log_start_offset(), self.reader.end());
+        // An older high watermark is right, too, and the lowest one is the start of the log. It only takes longer to catch up.
+        let lowest = LogPosition { offset: start, segment: start, position: 0 };
+        let noted = self.dir.high_watermark(&self.reader.log_name()).ok().flatten();
+        let known = noted.filter(|noted| *noted > start).map(|noted| noted.min(end.offset));
+        known.and_then(|known| position_in(&self.reader, known, end).ok()).unwrap_or(lowest)
+    }
+
+    /// Returns the end of the records that may be committed although the first high watermark is lower. That is the end
+    /// of the log, unless the last process has stored its high watermark when it stopped.
+    fn may_be_committed_at_first(&self, log: Option<&Log>) -> Offset {
+        let is_stored = |log: &Log| log.was_closed() && matches!(self.dir.high_watermark(log.name()), Ok(Some(_)));
+        if log.is_some_and(is_stored) { Offset(0) } else { self.reader.end().offset }
+    }
+
+    /// Publishes the end of the log after it has risen: wakes the fetches that can read more now, and raises the high watermark if no
+    /// other replica holds it back.
+    pub(super) fn log_has_grown(&self) {
+        if let Some(replication) = self.replication.get() {
+            replication.follower_waiters.notify(self.reader.end().offset);
+        }
+        self.advance_high_watermark();
+    }
+
+    /// Raises the high watermark if the replicas in sync allow it, and wakes the requests that wait for that.
+    pub(super) fn advance_high_watermark(&self) {
+        if let Some(replication) = self.replication.get() {
+            let settings = self.settings.load();
+            replication.advance(|| self.reader.visible_end(&settings.log), |leader| self.needed_in_sync(leader));
+        }
+        let high_watermark = self.high_watermark().offset;
+        self.reader.forget_ended(high_watermark);
+        self.fetch_waiters.notify(high_watermark);
+    }
+
+    /// Applies the leader's high watermark to this follower, which never shows clients more than its own log has. Must also be called
+    /// after the end of the log was removed.
+    pub fn leaders_high_watermark(&self, of_leader: Offset) {
+        let Some(replication) = self.replication.get() else { return };
+        if let Err(error) = replication.follow(of_leader, &self.reader) {
+            tracing::warn!(
+                log = self.reader.log_name(),
+                %error,
+                "the position of the high watermark could not be read; consumers of this follower read less for now"
+            );
+        }
+        self.fetch_waiters.notify(self.high_watermark().offset);
+    }
+
+    /// Notes a fetch of a follower, which acknowledges all records before the offset of the fetch. Call this after the log was read
+    /// for the response. `epoch` is the leader epoch in which the fetch was checked.
+    ///
+    /// # Errors
+    /// The error code for the follower. UNKNOWN_LEADER_EPOCH says that its broker has no replica, as far as this node knows.
+    pub fn fetched_by(
+        self: &Arc<Self>,
+        fetch: &FollowerFetch,
+        epoch: LeaderEpoch,
+        now: Duration,
+    ) -> Result<(), ErrorCode> {
+        // This node may learn of new replicas later than they do.
+        let replication = self.replication.get().ok_or(ErrorCode::UNKNOWN_LEADER_EPOCH)?;
+        let fetched = replication.with_leader(|leader| {
+            // A fetch of an older epoch says nothing about the follower's present log.
+            if leader.leader_epoch() != epoch {
+                return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            }
+            leader.fetched(fetch, now).map_err(|error| fetch_failure(&error))?;
+            Ok(leader.wants_alteration())
+        });
+        let wants_alteration = fetched.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)??;
+        if wants_alteration {
+            self.alterations.add(self);
+        }
+        self.advance_high_watermark();
+        replication.start_waiters.notify(fetch.log_start);
+        Ok(())
+    }
+
+    /// Returns the change of the in-sync set that this node, as the leader, must request from the controller now; `None` if there is
+    /// none. Pass the result to [`Partition::altered`]. `image` is the newest cluster metadata, `max_lag` is `replica.lag.time.max.ms`,
+    /// and `now` the time on the monotonic clock.
+    pub fn alteration(&self, image: &Image, max_lag: Duration, now: Duration) -> Option<Alteration> {
+        let replication = self.replication.get().filter(|_| self.is_led_here())?;
+        let assignment = image.topic_by_id(self.topic_id()).and_then(|topic| topic.partition(self.index()));
+        assignment.into_iter().for_each(|assignment| self.count_like_controllers(assignment, image));
+        let may_join = |id| {
+            let broker = image.broker(id).filter(|broker| broker.is_active())?;
+            // A follower in a failed log directory no longer fetches. It seems to have all records while nothing is written.
+            let directory = assignment.and_then(|assignment| assignment.directory(id));
+            directory.is_none_or(|directory| broker.has_online_dir(directory)).then_some(broker.epoch)
+        };
+        let (end, is_full) = (|| self.reader.end().offset, self.dir.is_full());
+        let alteration = replication.with_leader(|leader| {
+            leader.set_full(is_full);
+            leader.alteration(end(), &may_join, max_lag, now)
+        })?;
+        // The high watermark no longer waits for followers that have just turned out to be late.
+        self.advance_high_watermark();
+        alteration
+    }
+
+    /// Notes that an append was refused because the disk is full. If others are in sync, one of them should lead now.
+    pub fn needs_successor(self: &Arc<Self>) {
+        if self.replication.get().is_some() {
+            self.alterations.add(self);
+        }
+    }
+
+    /// Applies the result of a request to change the in-sync set.
+    pub fn altered(&self, alteration: &Alteration, outcome: AlterationOutcome) {
+        if let Some(replication) = self.replication.get() {
+            replication.with_leader(|leader| leader.altered(alteration, outcome));
+            self.advance_high_watermark();
+            self.call_for_fetches();
+        }
+    }
+
+    /// Returns whether the replica of `broker` must fetch again before it may become in sync, even if it has all
+    /// records.
+    pub fn awaits_fetch(&self, broker: BrokerId) -> bool {
+        self.replication.get().and_then(|of| of.with_leader(|leader| leader.awaits_fetch(broker))).unwrap_or(false)
+    }
+
+    /// Has the fetch sessions of followers look at this partition, if [`Partition::awaits_fetch`] for one of them.
+    fn call_for_fetches(&self) {
+        if let Some(replication) = self.replication.get()
+            && replication.with_leader(|leader| leader.awaits_fetches()) == Some(true)
+        {
+            replication.follower_waiters.notify_all();
+        }
+    }
+
+    /// Continues the work of `moved`, the same replica before its log moved to another log directory. Must be called
+    /// before [`Partition::follow`].
+    ///
+    /// The leader epoch goes on, so the leader must not forget a follower that it has proposed as in sync, nor how far
+    /// the followers have got. Their file positions hold in the copy, too.
+    pub fn continue_from(self: &Arc<Self>, moved: &Partition) {
+        let Some(replication) = moved.replication.get().filter(|_| moved.reader.end() == self.reader.end()) else {
+            return;
+        };
+        self.replication.get_or_init(|| Box::new(replication.hand_over()));
+        self.alterations.add(self);
+    }
+
+    /// Returns the progress of each follower; nothing if there are none, or this node doesn't lead the partition.
+    pub fn followers(&self) -> Vec<Progress> {
+        let replication = self.replication.get();
+        replication.and_then(|of| of.with_leader(|leader| leader.followers().collect())).unwrap_or_default()
+    }
+
+    /// Returns the follower from which a consumer should read the record at `offset` (KIP-392): one of the brokers `nearer` that is in
+    /// sync and has the record, the one with most records. Returns `None` if there is none, or this node doesn't lead the partition.
+    pub fn closest_of(&self, nearer: &[BrokerId], offset: Offset) -> Option<BrokerId> {
+        self.replication.get()?.with_leader(|leader| {
+            let has_record =
+                |one: &Progress| one.end >= Some(offset) && one.log_start.is_some_and(|start| start <= offset);
+            let is_in_sync = |one: &Progress| leader.in_sync().contains(&one.follower);
+            let near = leader.followers().filter(|one| nearer.contains(&one.follower));
+            let closest = near.filter(has_record).filter(is_in_sync).max_by_key(|one| (one.end, one.caught_up_at));
+            closest.map(|one| one.follower)
+        })?
+    }
+
+    /// Returns whether the replica of `broker` is in sync, as far as this node knows as the leader.
+    pub fn is_in_sync(&self, broker: BrokerId) -> bool {
+        let replication = self.replication.get();
+        replication.and_then(|of| of.with_leader(|leader| leader.in_sync().contains(&broker))).unwrap_or(false)
+    }
+
+    /// Returns whether the configs of the topic limit the rate at which followers copy the partition from this node, the broker `this`.
+    pub fn is_throttled_leader(&self, this: BrokerId) -> bool {
+        self.settings.load().topic.throttled_leaders.contains(self.index, this)
+    }
+
+    /// Returns the number of replicas that are in sync, if this node leads the partition and it has several replicas.
+    pub fn in_sync_count(&self) -> Option<usize> {
+        self.replication.get()?.with_leader(|leader| leader.in_sync().len())
+    }
+
+    /// Checks whether enough replicas are in sync for records that all of them have to acknowledge (`min.insync.replicas`).
+    ///
+    /// # Errors
+    /// NOT_ENOUGH_REPLICAS when fewer replicas are in sync.
+    pub fn check_in_sync(&self) -> Result<(), ErrorCode> {
+        let Some(replication) = self.replication.get() else { return Ok(()) };
+        let enough = replication.with_leader(|leader| leader.in_sync().len() >= self.needed_in_sync(leader));
+        match enough {
+            Some(false) => Err(ErrorCode::NOT_ENOUGH_REPLICAS),
+            // Without the leadership, the append fails with an error of its own.
+            Some(true) | None => Ok(()),
+        }
+    }
+
+    /// Decides whether the replicas that `assignment` adds count for `min.insync.replicas`, which depends on the
+    /// controllers in `image`. Call this before [`Partition::follow`]; until then they count, as in Apache Kafka.
+    pub fn count_like_controllers(&self, assignment: &metadata::Partition, image: &Image) {
+        let is_exempt = !assignment.adding_replicas().is_empty() && image.exempts_adding_replicas();
+        self.exempts_adding.store(is_exempt, Ordering::SeqCst);
+    }
+
+    /// Returns the number of replicas that must be in sync for `leader` to commit records.
+    fn needed_in_sync(&self, leader: &Leader) -> usize {
+        self.min_in_sync(match self.exempts_adding.load(Ordering::SeqCst) {
+            true => leader.established_replicas(),
+            false => leader.followers().count() + 1,
+        })
+    }
+
+    /// Returns the number of replicas that must be in sync before a producer with `acks=all` may write, if the partition has this many.
+    /// As in Apache Kafka, `min.insync.replicas` never demands more than there are.
+    pub fn min_in_sync(&self, replicas: usize) -> usize {
+        replicas.min(self.settings.load().topic.min_insync_replicas as usize)
+    }
+
+    /// Returns the latest offset for a client that reads up to `end`.
+    ///
+    /// # Errors
+    /// OFFSET_NOT_AVAILABLE while a new leader doesn't know yet which records of earlier leaders are committed (KIP-207). Followers need
+    /// not wait for that.
+    pub fn latest_offset(&self, end: ReadEnd) -> Result<Offset, ErrorCode> {
+        if end == ReadEnd::LogEnd {
+            return Ok(self.reader.end().offset);
+        }
+        let high_watermark = self.high_watermark().offset;
+        let epoch_start = self.replication.get().and_then(|of| of.with_leader(|leader| leader.epoch_start()));
+        match epoch_start {
+            Some(start) if high_watermark < start => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
+            _ if end == ReadEnd::LastStable => Ok(self.last_stable().offset),
+            _ => Ok(high_watermark),
+        }
+    }
+
+    /// Returns the lowest log start offset of all replicas whose brokers are alive. It is -1 while a follower has not reported its own.
+    pub fn low_watermark(&self, is_alive: impl Fn(BrokerId) -> bool) -> Offset {
+        let followers = self.followers().into_iter().filter(|one| is_alive(one.follower));
+        let starts = followers.map(|one| one.log_start.unwrap_or(Offset(-1)));
+        starts.chain([self.log_start_offset()]).min().unwrap_or_default()
+    }
+}
+
+/// Logs an error if a replica leads that has not finished copying its log anew. Only an unclean election does that.
+fn report_previous(log: &Log, copy: &mut FollowerState) {
+    let previous = copy.may_have_previous.then(|| log.previous_dir()).flatten();
+    copy.may_have_previous = previous.is_some();
+    if let Some(previous) = previous {
+        tracing::error!(log = log.name(), kept = %previous.display(),
+            "a replica leads although it has not copied its log to the end; its old segments have more records");
+    }
+}
+
+/// Returns the error code for a follower whose fetch doesn't count.
+fn fetch_failure(error: &FetchError) -> ErrorCode {
+    match error {
+        FetchError::UnknownFollower => ErrorCode::UNKNOWN_LEADER_EPOCH,
+        FetchError::StaleBrokerEpoch => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+        FetchError::BeyondEnd => ErrorCode::OFFSET_OUT_OF_RANGE,
+    }
+}
+
+#[cfg(test)]
+mod tests;

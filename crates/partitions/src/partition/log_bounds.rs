@@ -1,0 +1,115 @@
+//! Raises the log start offset of a partition, and finds the end offsets of its leader epochs.
+//!
+//! Retention and DeleteRecords take two steps. The first one notes the new log start offset. Once the log directory has written
+//! its checkpoints, the new start survives a crash, and the second step removes the records.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use record::{LeaderEpoch, Offset, Timestamp};
+use storage::{AppendError, LogDir};
+
+use super::Partition;
+use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
+
+impl Partition {
+    /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand, stores it
+    /// for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the second step.
+    /// `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
+    pub fn mark_expired(&self, now: Timestamp, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
+        let settings = self.settings.load();
+        let noted = self.log.with(|log| log.note_written(now, set_ahead_ms))?;
+        let written_before = noted.map_err(PartitionAppendError::from)?;
+        let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
+        if start > self.log_start_offset() {
+            self.note_start(start)?;
+        }
+        Ok(start)
+    }
+
+    /// Takes the first step of DeleteRecords: stores `before` as the new log start offset for the next checkpoint.
+    /// [`Partition::advance_start`] takes the second step.
+    pub fn mark_deleted(&self, before: Offset) -> Result<(), DeleteRecordsError> {
+        if before.0 < 0 || before > self.high_watermark().offset {
+            return Err(DeleteRecordsError::OffsetOutOfRange);
+        }
+        Ok(self.note_start(before)?)
+    }
+
+    /// Stores `start` as the new log start offset for the next checkpoint, unless a higher one is stored already.
+    fn note_start(&self, start: Offset) -> Result<(), PartitionAppendError> {
+        // Only a log in use may get a new start.
+        self.log.with(|_| ())?;
+        let noted = self.dir.raise_log_start_offset(&self.reader.log_name(), start);
+        noted.map_err(|error| AppendError::from(error).into())
+    }
+
+    /// Returns the log directory that holds the partition's log.
+    pub fn dir(&self) -> &Arc<LogDir> {
+        &self.dir
+    }
+
+    /// Raises the partition's log start offset to `start`, unless it is higher already. Returns the files that are no longer
+    /// needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a time.
+    pub fn advance_start(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
+        let has_expired = start > self.log_start_offset();
+        let mut removed = Vec::new();
+        loop {
+            let some = self.log.with(|log| log.expire_some(start, now, SEGMENTS_AT_A_TIME))??;
+            if some.is_empty() {
+                break;
+            }
+            removed.extend(some);
+        }
+        if has_expired {
+            // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
+            self.wake_fetches();
+        }
+        Ok(removed)
+    }
+
+    /// Stores the partition's high watermark for the next checkpoint of the log directory.
+    pub fn note_high_watermark(&self) {
+        // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one reads the
+        // checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
+        let _ = self.log.with(|log| {
+            let high_watermark = self.high_watermark().offset;
+            // After a clean stop the next process trusts the checkpoint, which may still be too low.
+            if let Some(mut copy) = self.replication.get().map(|replication| replication.copy_state())
+                && copy.may_be_committed > high_watermark
+                && !copy.is_noted
+            {
+                copy.is_noted = log.note_may_be_committed(copy.may_be_committed).is_ok();
+            }
+            self.dir.note_high_watermark(log.name(), high_watermark)
+        });
+    }
+
+    /// Returns the leader epoch of the record at `offset`. For the log end offset it is the epoch that the next record will get.
+    pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {
+        let written = self.log.with(|log| (offset < self.reader.end().offset).then(|| log.epoch_at(offset)));
+        written.ok().flatten().unwrap_or_else(|| self.leader_epoch())
+    }
+
+    /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279); `None`
+    /// when `epoch` is -1 or above this leader's. An epoch below the first one of the log ends at the log start offset.
+    pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, PartitionAppendError> {
+        let present = self.leader_epoch();
+        self.log.with(|log| match epoch {
+            LeaderEpoch::NONE => None,
+            newer if newer > present => None,
+            current if current == present => Some((current, self.reader.end().offset)),
+            // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log end.
+            older => log
+                .end_of_epoch(older)
+                .or_else(|| log.end_of_epoch(log.latest_epoch()))
+                .or(Some((older, self.reader.log_start_offset()))),
+        })
+    }
+}
+
+/// The number of segments that are removed from the log while its lock is held once. Appends wait for the lock.
+const SEGMENTS_AT_A_TIME: usize = 8;
+
+#[cfg(test)]
+mod tests;

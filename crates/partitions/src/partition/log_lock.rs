@@ -1,0 +1,131 @@
+//! Guards the log of a partition with a lock, and keeps a state that readers see without the lock.
+//!
+//! ```text
+//! InUse ---> Moved      the log now lies in another log directory, or on other brokers
+//! InUse ---> Retired    the topic is deleted, or the node is stopping
+//! InUse ---> Broken     an append panicked; the log may be half changed
+//! Broken --> Moved, Retired
+//! ```
+
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Mutex, MutexGuard};
+
+use storage::Log;
+
+use super::errors::PartitionAppendError;
+
+/// The log of a partition for appends, behind a lock. It is gone once the partition is out of service.
+pub struct GuardedLog {
+    /// The log of the partition; `Some` in the state `LogState::InUse` and in no other.
+    log: Mutex<Option<Log>>,
+    /// The state of the partition's log, as the number of a `LogState`. It changes only while `log` is locked.
+    state: AtomicU8,
+}
+
+/// The state of a partition's log, which decides whether requests can use it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum LogState {
+    /// The partition owns its log and appends to it.
+    InUse,
+    /// An append panicked and may have left the log half changed. Nothing more is written; the next start recovers the log.
+    Broken,
+    /// The log of the partition now lies in another log directory, where a new partition serves it, or on other brokers.
+    Moved,
+    /// The log was taken away from the partition, because its topic is deleted or the node is stopping.
+    Retired,
+}
+
+/// All states of a partition's log. The index of each state is the number that stands for it.
+const STATES: [LogState; 4] = [LogState::InUse, LogState::Broken, LogState::Moved, LogState::Retired];
+
+/// The result of taking a partition out of service: its log, or the reason why there is none.
+#[expect(clippy::large_enum_variant, reason = "nearly always the large one, so a box would only cost")]
+pub enum RetiredLog {
+    /// The log of the partition, which the caller owns from now on.
+    Log(Log),
+    /// An earlier call has taken the log away from the partition, so the caller gets none.
+    Already,
+    /// The log may be half changed after a panic, so the caller gets none. The next start recovers it.
+    Broken,
+}
+
+impl GuardedLog {
+    /// Puts `log` behind a lock, in the state [`LogState::InUse`].
+    pub fn new(log: Log) -> GuardedLog {
+        GuardedLog { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8) }
+    }
+
+    /// Returns the state of the partition's log without taking the lock.
+    pub fn state(&self) -> LogState {
+        STATES[usize::from(self.state.load(Ordering::SeqCst))]
+    }
+
+    /// Calls `work` with the log while holding its lock.
+    ///
+    /// # Errors
+    /// The log is not in use any more.
+    pub fn with<R>(&self, work: impl FnOnce(&mut Log) -> R) -> Result<R, PartitionAppendError> {
+        match &mut *self.lock() {
+            Some(log) => Ok(work(log)),
+            None => Err(self.state().error()),
+        }
+    }
+
+    /// Takes the partition's log out of service for good, and returns the log if the partition still has it. `next` is the reason:
+    /// [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
+    pub fn retire(&self, next: LogState) -> RetiredLog {
+        let mut log = self.lock();
+        let (before, taken) = (self.state(), log.take());
+        if let LogState::InUse | LogState::Broken = before {
+            self.set(next);
+        }
+        match taken {
+            Some(log) => RetiredLog::Log(log),
+            None if before == LogState::Broken => RetiredLog::Broken,
+            None => RetiredLog::Already,
+        }
+    }
+
+    /// Takes the log away, to be replaced by its copy in another log directory. Returns `None`, and changes nothing, when the
+    /// log is not in use.
+    pub fn take_to_move(&self) -> Option<Log> {
+        let mut log = self.lock();
+        let taken = log.take()?;
+        self.set(LogState::Moved);
+        Some(taken)
+    }
+
+    /// Changes the state of the partition's log to `state`. The caller holds the lock of the log.
+    fn set(&self, state: LogState) {
+        self.state.store(state as u8, Ordering::SeqCst);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Log>> {
+        self.log.lock().unwrap_or_else(|poisoned| {
+            let mut log = poisoned.into_inner();
+            // The mutex stays poisoned, so this runs again after the log was given up.
+            if log.take().is_some() {
+                self.set(LogState::Broken);
+            }
+            log
+        })
+    }
+}
+
+impl LogState {
+    /// Returns whether the partition no longer has its log, because the log was moved or retired. A broken log still belongs to
+    /// the partition.
+    pub fn is_retired(self) -> bool {
+        matches!(self, LogState::Moved | LogState::Retired)
+    }
+
+    /// Returns the error for an operation that finds no log, because the log is in this state.
+    pub fn error(self) -> PartitionAppendError {
+        match self {
+            LogState::Broken => PartitionAppendError::Broken,
+            LogState::Moved => PartitionAppendError::Moved,
+            LogState::InUse | LogState::Retired => PartitionAppendError::Deleted,
+        }
+    }
+}

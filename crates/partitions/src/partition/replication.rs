@@ -1,0 +1,136 @@
+//! Keeps what a partition needs only with several replicas: the progress of the followers, and the high watermark that follows
+//! from it.
+//!
+//! A partition gets this state when it first has several replicas. The high watermark of the others is an end of their log.
+
+mod follower_state;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use record::{BrokerId, Offset};
+use replica::{Leader, Term};
+use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
+
+use super::waiters::Waiters;
+pub use follower_state::FollowerState;
+
+/// The state of a partition with several replicas: the followers' progress while this node leads, and the high watermark.
+pub struct Replication {
+    /// The followers' progress and the in-sync set; `None` while this node doesn't lead the partition. A thread that needs the lock
+    /// of the log, too, takes that one first.
+    leader: Mutex<Option<Leader>>,
+    /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader` is locked.
+    high_watermark: PositionCell,
+    /// The state of this replica as a follower. It is locked only while the log is.
+    copy: Mutex<FollowerState>,
+    /// The fetches of followers that wait for records, or for a higher high watermark.
+    pub follower_waiters: Waiters,
+    /// The DeleteRecords requests that wait until the logs of followers begin at a higher offset.
+    pub start_waiters: Waiters,
+}
+
+impl Replication {
+    /// Creates the state of a partition whose records below `high_watermark` are known to be committed.
+    pub fn new(high_watermark: LogPosition, copy: FollowerState) -> Replication {
+        Replication {
+            leader: Mutex::default(),
+            high_watermark: PositionCell::new(high_watermark),
+            copy: Mutex::new(copy),
+            follower_waiters: Waiters::default(),
+            start_waiters: Waiters::default(),
+        }
+    }
+
+    /// Returns the state of this replica as a follower. The caller holds the lock of the log.
+    pub fn copy_state(&self) -> MutexGuard<'_, FollowerState> {
+        self.copy.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the high watermark, as far as this node knows it. Takes no lock.
+    pub fn high_watermark(&self) -> LogPosition {
+        self.high_watermark.load()
+    }
+
+    /// Applies newer metadata of a partition that this node, the broker `own`, leads. In a new leader epoch, which begins at
+    /// `epoch_start`, no follower has fetched yet. Returns whether the in-sync set should change.
+    pub fn lead(&self, own: BrokerId, term: Term, epoch_start: LogPosition, now: Duration) -> bool {
+        let mut leader = self.lock();
+        match &mut *leader {
+            Some(leader) if leader.leader_epoch() == term.leader_epoch => {
+                leader.update(term, now);
+                leader.wants_alteration()
+            }
+            _ => {
+                *leader = Some(Leader::new(own, term, epoch_start, self.high_watermark(), now));
+                false
+            }
+        }
+    }
+
+    /// Returns this state for the partition that replaces this one. The result of a change of the in-sync set that is
+    /// in flight comes here, so the other one requests it again.
+    pub fn hand_over(&self) -> Replication {
+        let mut leader = self.lock().take();
+        leader.iter_mut().for_each(Leader::repeat_request);
+        Replication { leader: Mutex::new(leader), ..Replication::new(self.high_watermark(), *self.copy_state()) }
+    }
+
+    /// Drops the followers' progress, because this node no longer leads the partition.
+    pub fn stop_leading(&self) {
+        *self.lock() = None;
+    }
+
+    /// Calls `work` with the followers' progress and the in-sync set. Returns `None` if this node doesn't lead the partition.
+    pub fn with_leader<T>(&self, work: impl FnOnce(&mut Leader) -> T) -> Option<T> {
+        self.lock().as_mut().map(work)
+    }
+
+    /// Raises the high watermark if the replicas in sync have more records than before, and wakes the followers, which don't know it
+    /// yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own log that counts, and
+    /// `min_in_sync` the number of replicas that must be in sync.
+    pub fn advance(&self, own_end: impl FnOnce() -> LogPosition, min_in_sync: impl FnOnce(&Leader) -> usize) {
+        let raised = {
+            let mut leader = self.lock();
+            let Some(leader) = &mut *leader else { return };
+            // The end is loaded under the lock, because a later leader may remove the end of this log.
+            let next = leader.high_watermark(own_end(), min_in_sync(leader));
+            let is_higher = next.offset > self.high_watermark().offset;
+            if is_higher {
+                self.high_watermark.store(next);
+            }
+            is_higher
+        };
+        if raised {
+            self.follower_waiters.notify_all();
+        }
+    }
+
+    /// Applies the high watermark `of_leader` on a follower, whose log `reader` reads. The own one never exceeds the end of the own
+    /// log, and goes back only when that end does.
+    ///
+    /// # Errors
+    /// The position of the high watermark could not be read. The old high watermark stays, which is still right.
+    pub fn follow(&self, of_leader: Offset, reader: &LogReader) -> Result<(), ReadError> {
+        let leader = self.lock();
+        if leader.is_some() {
+            return Ok(());
+        }
+        let (known, end) = (self.high_watermark(), reader.end());
+        let next = known.offset.max(of_leader).max(reader.log_start_offset()).min(end.offset);
+        // A log that has begun anew has other segments, even if the offset is the same.
+        if next != known.offset || next == end.offset {
+            self.high_watermark.store(position_in(reader, next, end)?);
+        }
+        Ok(())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Leader>> {
+        self.leader.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns `offset`, which is at most the `end` of the log, with its position. May block on the disk.
+pub fn position_in(reader: &LogReader, offset: Offset, end: LogPosition) -> Result<LogPosition, ReadError> {
+    if offset == end.offset { Ok(end) } else { reader.position_of(offset, ReadMode::MayBlock) }
+}

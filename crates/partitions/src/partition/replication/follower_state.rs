@@ -1,0 +1,35 @@
+//! Keeps what a follower must remember between two responses of its leader.
+
+use record::Offset;
+use replica::FreshCopy;
+
+/// The state of a replica beside its log. It changes only while the log is locked.
+#[derive(Clone, Copy, Debug)]
+pub struct FollowerState {
+    /// The end of the records that may be committed although the high watermark is lower, because this process began
+    /// with an old checkpoint.
+    pub may_be_committed: Offset,
+    /// `true` once the log has stored `may_be_committed` for the next process.
+    pub is_noted: bool,
+    /// The copy that began with an empty log, until the replica is in sync. The leader's high watermark can't tell
+    /// when it has caught up: that may be from an old checkpoint.
+    pub fresh: Option<FreshCopy>,
+    /// `true` while the cluster metadata has the replica in the in-sync set.
+    pub is_in_sync: bool,
+    /// `false` once the log is known to have no old segments that wait for a new copy.
+    pub may_have_previous: bool,
+}
+
+impl FollowerState {
+    /// Creates the state of a replica whose records below `may_be_committed` may be committed.
+    pub fn new(may_be_committed: Offset) -> FollowerState {
+        FollowerState { may_be_committed, is_noted: false, fresh: None, is_in_sync: false, may_have_previous: true }
+    }
+
+    /// Applies newer cluster metadata, which has the replica in the in-sync set or not.
+    pub fn set_in_sync(&mut self, is_in_sync: bool) {
+        if std::mem::replace(&mut self.is_in_sync, is_in_sync) || is_in_sync {
+            self.fresh = None;
+        }
+    }
+}

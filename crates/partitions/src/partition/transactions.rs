@@ -1,0 +1,109 @@
+//! The transactions of a partition: their markers, the producers that may begin one, and the last stable offset.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use record::{ProducerEpoch, ProducerId, Timestamp};
+use storage::{Enrolment, LogPosition, SequenceError, TransactionEnd};
+
+use super::Partition;
+use super::ack_point::AckPoint;
+use super::acknowledgement::AckWaiter;
+use super::errors::{PartitionAppendError, PartitionEndError};
+use super::leadership::Leadership;
+
+impl Partition {
+    /// Writes the marker that ends a producer's transaction. Returns the state that the partition must reach before the marker is safe.
+    ///
+    /// # Errors
+    /// This node doesn't lead the partition, or the log refused the marker.
+    pub fn end_transaction(
+        self: &Arc<Self>,
+        end: &TransactionEnd,
+        now: Timestamp,
+    ) -> Result<AckPoint, PartitionEndError> {
+        let tenure = self.log.with(|log| {
+            let Leadership { epoch, is_here } = self.leadership.load();
+            if !is_here {
+                return Err(PartitionEndError::Partition(PartitionAppendError::NotLeader));
+            }
+            log.end_transaction(end, epoch, now)?;
+            Ok(self.leadership.tenure())
+        });
+        let tenure = tenure??;
+        self.log_has_grown();
+        Ok(self.ack_point_in(tenure))
+    }
+
+    /// Begins the enrolment of a producer whose next batch may be the first one of a transaction. Returns `None` if the
+    /// producer may write already. `first_sequence` is the largest sequence number with which the transaction may begin.
+    ///
+    /// # Errors
+    /// The producer has a newer epoch. Without a log there is no enrolment either: the append fails with an error of its own.
+    pub fn begin_enrolment(
+        &self,
+        producer: ProducerId,
+        epoch: ProducerEpoch,
+        first_sequence: i32,
+        now: Timestamp,
+    ) -> Result<Option<Enrolment>, SequenceError> {
+        self.log.with(|log| log.begin_enrolment(producer, epoch, first_sequence, now)).unwrap_or(Ok(None))
+    }
+
+    /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the transaction.
+    pub fn enrol(&self, producer: ProducerId, enrolment: Enrolment) {
+        // Without a log there is nothing to write to.
+        let _ = self.log.with(|log| log.enrol(producer, enrolment));
+    }
+
+    /// Checks that a producer may write to its transaction now.
+    ///
+    /// # Errors
+    /// The transaction has ended since the producer was enrolled.
+    pub fn check_enrolled(&self, producer: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
+        // Without a log, the write fails for that reason.
+        self.log.with(|log| log.check_enrolled(producer, epoch)).unwrap_or(Ok(()))
+    }
+
+    /// Returns the last stable offset: all transactions with records below it have ended, as far as replicas in sync know.
+    pub fn last_stable(&self) -> LogPosition {
+        self.reader.last_stable(self.high_watermark())
+    }
+
+    /// Waits until the partition has reached `point`, or never will.
+    pub fn reached(self: &Arc<Self>, point: AckPoint) -> AckPointFuture {
+        AckPointFuture { partition: Arc::clone(self), point, waiter: AckWaiter::default() }
+    }
+}
+
+/// A future that is ready when a partition has reached an [`AckPoint`], or never will.
+pub struct AckPointFuture {
+    partition: Arc<Partition>,
+    point: AckPoint,
+    waiter: AckWaiter,
+}
+
+impl Future for AckPointFuture {
+    type Output = Result<(), PartitionAppendError>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        self.withdraw();
+        // Registered before the state is read, so that a change in between wakes the task.
+        self.waiter = self.partition.wake_at(&self.point, cx);
+        self.partition.acknowledgement(&self.point).map_or(Poll::Pending, Poll::Ready)
+    }
+}
+
+impl AckPointFuture {
+    fn withdraw(&mut self) {
+        self.partition.withdraw(std::mem::take(&mut self.waiter));
+    }
+}
+
+impl Drop for AckPointFuture {
+    fn drop(&mut self) {
+        self.withdraw();
+    }
+}

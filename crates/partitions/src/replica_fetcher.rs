@@ -1,0 +1,146 @@
+//! Copies the partitions that other brokers lead (the follower's side of replication).
+//!
+//! ```text
+//! hosting --Followed--> inbox of a leader --> task: fetch --> append to the logs --> fetch ..
+//! ```
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `followers/leader.rs` | the task that copies all partitions of one leader |
+//! | `followers/lane.rs` | one connection of that task: a fetch, its response, and pauses after failures |
+//! | `followers/work.rs` | the partitions of a leader, and what the next fetch names |
+//! | `followers/answer.rs`, `followers/trouble.rs`, `followers/session.rs` | decisions: what follows from a response, when to try again, the fetch session |
+//! | `followers/copier.rs` | applies responses to the logs |
+//! | `followers/requests.rs` | the requests to leaders |
+//! | `followers/inbox.rs`, `followers/followed.rs` | the way of a partition to its task |
+//!
+//! The records of a response go from the buffer in which it arrived to the log, without another copy. One response of each leader is in
+//! memory at a time, two for a moment after partitions have come.
+//!
+//! A partition leaves its task without a message: its leader epoch, or its log, no longer fits.
+
+mod appender;
+mod backoff;
+mod fetch_loop;
+mod fetch_states;
+mod followed_partition;
+mod inbox;
+mod outcome;
+mod requests;
+mod session;
+mod task;
+#[cfg(test)]
+pub mod testing;
+
+use std::collections::HashMap;
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use record::BrokerId;
+use tokio::runtime::{Builder, Handle};
+use tokio::sync::oneshot;
+
+pub use appender::FollowerAppender;
+pub use fetch_loop::apply;
+pub use fetch_states::{FetchStates, NextStep};
+pub use followed_partition::{FollowedPartition, PartitionKey};
+use inbox::Inbox;
+pub use requests::{FetchSizes, fetch_request};
+pub use session::FollowerSession;
+pub use task::FetcherContext;
+use task::FetcherTask;
+
+/// The threads that copy partitions from other brokers. A clone is another handle to the same threads.
+#[derive(Clone)]
+pub struct ReplicaFetchers(Arc<Shared>);
+
+struct Shared {
+    surroundings: Arc<FetcherContext>,
+    /// The threads `followers-N`, as far as they were needed; `None` once the node stops.
+    threads: Mutex<Option<Vec<Option<FetcherThread>>>>,
+}
+
+/// A thread that copies a part of the partitions, with a task for each leader.
+struct FetcherThread {
+    runtime: Handle,
+    leaders: HashMap<BrokerId, Arc<Inbox>>,
+    stop: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl ReplicaFetchers {
+    /// Prepares the copying of partitions. The threads start with the first partitions.
+    pub fn new(surroundings: FetcherContext) -> ReplicaFetchers {
+        let threads = (0..surroundings.copier.settings.threads.max(1)).map(|_| None).collect();
+        ReplicaFetchers(Arc::new(Shared { surroundings: Arc::new(surroundings), threads: Mutex::new(Some(threads)) }))
+    }
+
+    /// Copies these partitions from their leaders, from now on. Doesn't wait. A partition that has another leader or epoch now replaces
+    /// its earlier state.
+    pub fn follow(&self, partitions: Vec<FollowedPartition>) {
+        if partitions.is_empty() {
+            return;
+        }
+        let mut threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(threads) = &mut *threads else { return };
+        for followed in partitions {
+            // The partitions of a topic take turns.
+            let (topic, index) = followed.key;
+            let spread = usize::from(topic.0[0]).wrapping_add(usize::try_from(index.0).unwrap_or_default());
+            let number = spread % threads.len();
+            let thread = match &mut threads[number] {
+                Some(thread) => thread,
+                missing => match FetcherThread::start(number) {
+                    Ok(started) => missing.insert(started),
+                    Err(error) => {
+                        tracing::error!(%error, "cannot start a thread that copies partitions from other brokers");
+                        return;
+                    }
+                },
+            };
+            thread.follow(followed, &self.0.surroundings);
+        }
+    }
+
+    /// Ends the copying of all partitions. Must be called before their logs are closed.
+    pub fn stop(&self) {
+        let threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner).take();
+        for FetcherThread { stop, thread, .. } in threads.into_iter().flatten().flatten() {
+            let _ = stop.send(());
+            if thread.join().is_err() {
+                tracing::error!("a thread that copies partitions from other brokers panicked");
+            }
+        }
+    }
+}
+
+impl FetcherThread {
+    fn start(number: usize) -> io::Result<FetcherThread> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let handle = runtime.handle().clone();
+        let (stop, stopped) = oneshot::channel();
+        let thread = thread::Builder::new().name(format!("followers-{number}")).spawn(move || {
+            let _ = runtime.block_on(stopped);
+        })?;
+        Ok(FetcherThread { runtime: handle, leaders: HashMap::new(), stop, thread })
+    }
+
+    /// Gives a partition to the task for its leader, and starts that task if there is none.
+    fn follow(&mut self, followed: FollowedPartition, surroundings: &Arc<FetcherContext>) {
+        let leader = followed.leader;
+        let refused = match self.leaders.get(&leader) {
+            Some(inbox) => inbox.add(followed).err(),
+            None => Some(followed),
+        };
+        let Some(followed) = refused else { return };
+        let inbox = Arc::new(Inbox::default());
+        inbox.add(followed).unwrap_or_else(|_| unreachable!("a new inbox is open"));
+        let task = FetcherTask::new(Arc::clone(surroundings), leader, Arc::clone(&inbox), &self.runtime);
+        self.runtime.spawn(task.run());
+        self.leaders.insert(leader, inbox);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,134 @@
+//! Applies the responses of leaders to the logs of this node, and logs what removes records.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::Arc;
+
+use config::Replication;
+use host::Clock;
+use metrics::Metrics;
+use metrics::replica_fetchers::ReplicaFetcherCounters;
+use record::{BrokerId, Offset, Timestamp};
+
+use super::backoff::FailureSource;
+use super::followed_partition::FollowedPartition;
+use super::outcome::{FetchOutcome, LeaderResponse};
+use crate::log_dirs::Trash;
+use crate::partition::{FetchFrom, FollowerAppendError, LeaderBounds, Partition, RemovedFiles, Truncation};
+use crate::replication_throttle::ReplicationThrottles;
+
+/// The parts of the node that following needs. All tasks that copy partitions share them.
+pub struct FollowerAppender {
+    /// The id of this node.
+    pub this: BrokerId,
+    /// The settings of replication, as read at startup.
+    pub settings: Replication,
+    /// The files of removed segments, which are deleted after `file.delete.delay.ms`.
+    pub trash: Trash,
+    /// The limits on the copying of throttled replicas.
+    pub throttles: Arc<ReplicationThrottles>,
+    /// The metrics of the node, with the counters of fetches and the clock.
+    pub metrics: Arc<Metrics>,
+}
+
+impl FollowerAppender {
+    /// Returns the clock for timestamps, pauses and limits.
+    pub fn clock(&self) -> &Clock {
+        &self.metrics.clock
+    }
+
+    /// Returns the counters of fetches and failures.
+    pub fn counters(&self) -> &Arc<ReplicaFetcherCounters> {
+        &self.metrics.followers
+    }
+
+    /// Applies `answer`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of service.
+    pub fn apply(&self, followed: &FollowedPartition, fetched: &FetchFrom, answer: LeaderResponse<'_>) -> FetchOutcome {
+        let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
+        let apply = || match answer {
+            LeaderResponse::Records(records, bounds) => {
+                self.append(followed, &partition, fetched, (records, bounds))?;
+                Ok(FetchOutcome::Continue)
+            }
+            LeaderResponse::Diverging(leaders) => {
+                self.truncated(followed, &partition, partition.truncate_diverging(fetched.epoch, leaders)?);
+                Ok(FetchOutcome::Continue)
+            }
+            LeaderResponse::OutOfRange => Ok(FetchOutcome::OutOfRange),
+            LeaderResponse::Refused(code) => Ok(FetchOutcome::refused(code)),
+        };
+        let applied = catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Ok(FetchOutcome::Gone));
+        applied.unwrap_or_else(|error: FollowerAppendError| FetchOutcome::after(&error))
+    }
+
+    /// Brings the log of a partition into the range of its leader's log, which begins and ends at these offsets.
+    pub fn realign(&self, followed: &FollowedPartition, leaders_start: Offset, leaders_end: Offset) -> FetchOutcome {
+        let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
+        match partition.realign(followed.epoch, leaders_start, leaders_end) {
+            // The leader's log has changed since it refused the fetch.
+            Ok(unchanged) if unchanged.from == unchanged.to => FetchOutcome::Failed(
+                FailureSource::Leader,
+                "the leader refuses an offset that is in its log".to_owned(),
+            ),
+            Ok(truncated) => {
+                self.truncated(followed, &partition, truncated);
+                FetchOutcome::Continue
+            }
+            Err(error) => FetchOutcome::after(&error),
+        }
+    }
+
+    fn truncated(&self, followed: &FollowedPartition, partition: &Partition, truncated: Truncation) {
+        let Truncation { from, to, lost_committed, removed } = truncated;
+        let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
+        match removed.quarantined.as_deref().map(Path::display) {
+            Some(kept) if lost_committed => tracing::error!(topic, partition = index, leader, %from, %to, %kept,
+                "the leader was elected without committed records; this replica has moved them to quarantine"),
+            Some(kept) => tracing::warn!(topic, partition = index, leader, %from, %to, %kept,
+                "the leader lacks records that may have been committed; this replica has moved them to quarantine"),
+            None => tracing::info!(topic, partition = index, leader, %from, %to,
+                "the end of a replica has changed to agree with its leader"),
+        }
+        self.discard(partition, removed);
+    }
+
+    /// Appends the leader's `records`, the response to a fetch from `fetched`.
+    fn append(
+        &self,
+        followed: &FollowedPartition,
+        partition: &Arc<Partition>,
+        fetched: &FetchFrom,
+        (records, bounds): (&[u8], LeaderBounds),
+    ) -> Result<(), FollowerAppendError> {
+        let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
+        let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
+        if removed.is_copied_anew {
+            tracing::info!(topic, partition = index, leader, end = %fetched.end,
+                "the leader has compacted records that this replica never got; the replica is copied anew");
+        }
+        if let Some(kept) = removed.quarantined.as_deref().map(Path::display) {
+            tracing::warn!(topic, partition = index, leader, %kept,
+                "the leader lacks records that this replica had before it was copied again; they are in quarantine");
+        }
+        self.discard(partition, removed);
+        if partition.is_throttled_follower(self.this) {
+            self.throttles.follower.spend(records.len() as u64, self.clock().monotonic());
+        }
+        Ok(())
+    }
+
+    /// Counts what has left the log of `partition`, and has the files removed that are not kept.
+    fn discard(&self, partition: &Partition, removed: RemovedFiles) {
+        let RemovedFiles { files, quarantined, is_copied_anew } = removed;
+        if quarantined.is_some() {
+            self.counters().quarantined();
+        }
+        if is_copied_anew {
+            self.counters().copied_anew();
+        }
+        if !files.is_empty() {
+            let due = self.clock().monotonic().saturating_add(partition.file_delete_delay());
+            files.into_iter().for_each(|path| self.trash.add(path, due));
+        }
+    }
+}

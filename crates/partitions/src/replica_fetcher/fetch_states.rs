@@ -1,0 +1,302 @@
+//! Keeps the partitions that are copied from one leader, and decides what the next fetch names.
+//!
+//! ```text
+//!            named in a fetch                  new records, or another end
+//! changed --------------------> known to the leader -----------------------> changed
+//!    ^                                  | failure, throttled, or not on disk yet
+//!    '--------- resting <---------------' the next fetch removes it from the session
+//!       pause over
+//! ```
+//!
+//! The leader keeps the known partitions in a fetch session (KIP-227). So the work for a fetch grows with the partitions that have
+//! changed, not with all of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::replica_fetchers::StalledPartitionGuard;
+use record::Offset;
+use wire::ErrorCode;
+
+use super::appender::FollowerAppender;
+use super::backoff::{Backoff, FailureSource};
+use super::followed_partition::{FollowedPartition, PartitionKey};
+use super::outcome::FetchOutcome;
+use super::session::FollowerSession;
+use crate::partition::{FetchFrom, Partition};
+
+/// The partitions that are copied from one leader.
+pub struct FetchStates {
+    session: FollowerSession,
+    /// The epoch of this broker's registration with which the session was opened; -1 before the first one.
+    broker_epoch: i64,
+    partitions: BTreeMap<PartitionKey, PartitionFetchState>,
+    /// The partitions that the leader has in the fetch session, with the position that it knows.
+    known: BTreeMap<PartitionKey, FetchFrom>,
+    /// The partitions whose position the leader may not know.
+    changed: BTreeSet<PartitionKey>,
+    /// The partitions that are not fetched before a time on the monotonic clock.
+    resting: BTreeSet<(Duration, PartitionKey)>,
+    /// The partitions that the next fetch removes from the session.
+    leaving: BTreeSet<PartitionKey>,
+}
+
+/// A partition that is copied, with its failures.
+struct PartitionFetchState {
+    followed: FollowedPartition,
+    /// The time until which the partition isn't fetched; `None` if it doesn't rest.
+    rests_until: Option<Duration>,
+    trouble: Option<Backoff>,
+    stalled: Option<StalledPartitionGuard>,
+}
+
+/// The content of the next fetch from a leader.
+#[derive(Debug, PartialEq, Eq)]
+pub struct NextFetch {
+    /// The fetch session, with the number of this fetch in it.
+    pub session: FollowerSession,
+    /// The partitions that are new for the leader or have another position, with the high watermarks that this node knows.
+    pub named: Vec<(PartitionKey, FetchFrom, Offset)>,
+    /// The partitions that the leader removes from the session.
+    pub forgotten: Vec<PartitionKey>,
+    /// The longest time that the leader waits for records.
+    pub max_wait: Duration,
+}
+
+/// The next step of copying from a leader.
+#[derive(Debug, PartialEq, Eq)]
+pub enum NextStep {
+    /// A fetch, which may be sent now.
+    Fetch(NextFetch),
+    /// A pause until this time on the monotonic clock, or until new partitions come.
+    Wait(Duration),
+    /// The end: no partition is left to copy from the leader.
+    Nothing,
+}
+
+/// The state of a partition just before a fetch.
+enum FetchReadiness {
+    /// The partition continues at this position, with the high watermark that the leader gets to know.
+    Ready(FetchFrom, Offset),
+    Rests(Duration),
+    /// Another leader, or none, has the partition now, or its log is out of service.
+    Gone,
+}
+
+/// The time until a partition is looked at again whose records are not on disk yet.
+const SYNC_PAUSE: Duration = Duration::from_millis(20);
+/// The time until a partition is looked at again whose log directory has failed. It works again after a restart at the earliest.
+const FAILED_DIR_PAUSE: Duration = Duration::from_secs(60);
+
+impl FetchStates {
+    /// Creates the state without partitions, for fetches in `session`.
+    pub fn new(session: FollowerSession) -> FetchStates {
+        FetchStates {
+            session,
+            broker_epoch: -1,
+            partitions: BTreeMap::new(),
+            known: BTreeMap::new(),
+            changed: BTreeSet::new(),
+            resting: BTreeSet::new(),
+            leaving: BTreeSet::new(),
+        }
+    }
+
+    /// Adds partitions to copy. Each replaces the one with the same key, which belongs to an earlier leader epoch or log directory.
+    pub fn add(&mut self, partitions: impl IntoIterator<Item = FollowedPartition>) {
+        for followed in partitions {
+            let key = followed.key;
+            self.wake(&key);
+            self.changed.insert(key);
+            self.partitions
+                .insert(key, PartitionFetchState { followed, rests_until: None, trouble: None, stalled: None });
+        }
+    }
+
+    /// Notes the epoch of this broker's registration. A new one begins a new session: the leader takes only brokers into the in-sync
+    /// set whose fetches have the registered epoch, also where there is nothing to copy.
+    pub fn registered(&mut self, broker_epoch: i64) {
+        if std::mem::replace(&mut self.broker_epoch, broker_epoch) != broker_epoch {
+            self.session = self.session.after_failure();
+        }
+    }
+
+    /// Removes and returns all partitions, so that another task copies them.
+    pub fn take(&mut self) -> Vec<FollowedPartition> {
+        let taken = std::mem::replace(self, FetchStates::new(self.session.after_failure()));
+        taken.partitions.into_values().map(|copied| copied.followed).collect()
+    }
+
+    /// Returns the partition with this key; `None` if it isn't copied from this leader any more.
+    pub fn partition(&self, key: &PartitionKey) -> Option<&FollowedPartition> {
+        self.partitions.get(key).map(|copied| &copied.followed)
+    }
+
+    /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
+    pub fn fetched(&self, key: &PartitionKey) -> Option<FetchFrom> {
+        self.known.get(key).copied()
+    }
+
+    /// Returns the changed partitions whose last records must be on disk before the next fetch acknowledges them.
+    pub fn unsafe_partitions(&self) -> Vec<Arc<Partition>> {
+        let changed = self.changed.iter().filter_map(|key| self.partition(key)?.partition());
+        changed.filter(|partition| !partition.has_safe_copies()).collect()
+    }
+
+    /// Returns the next step at `now`. A fetch counts as sent: call [`FetchStates::responded`] or [`FetchStates::failed`] after it.
+    pub fn next(&mut self, copier: &FollowerAppender, now: Duration) -> NextStep {
+        while let Some(&(_, key)) = self.resting.first().filter(|(until, _)| *until <= now) {
+            self.wake(&key);
+            self.changed.insert(key);
+        }
+        if self.session.names_all() {
+            (self.known, self.leaving) = Default::default();
+            let awake = self.partitions.iter().filter(|(_, copied)| copied.rests_until.is_none());
+            self.changed = awake.map(|(key, _)| *key).collect();
+        }
+        let mut named = Vec::new();
+        for key in std::mem::take(&mut self.changed) {
+            match self.readiness(&key, copier, now) {
+                FetchReadiness::Ready(from, _) if self.known.get(&key) == Some(&from) => {}
+                FetchReadiness::Ready(from, high_watermark) => {
+                    self.known.insert(key, from);
+                    self.leaving.remove(&key);
+                    named.push((key, from, high_watermark));
+                }
+                FetchReadiness::Rests(until) => self.rest(key, until),
+                FetchReadiness::Gone => self.remove(&key),
+            }
+        }
+        if self.known.is_empty() && self.leaving.is_empty() {
+            return self.resting.first().map_or(NextStep::Nothing, |(until, _)| NextStep::Wait(*until));
+        }
+        let until_rested = self.resting.first().map_or(Duration::MAX, |(until, _)| until.saturating_sub(now));
+        // Without partitions the fetch only closes the session.
+        let longest = if self.known.is_empty() { Duration::ZERO } else { copier.settings.max_wait };
+        NextStep::Fetch(NextFetch {
+            session: self.session,
+            named,
+            forgotten: std::mem::take(&mut self.leaving).into_iter().collect(),
+            max_wait: longest.min(until_rested),
+        })
+    }
+
+    /// Notes the error code and the session id in the leader's response to a fetch.
+    pub fn responded(&mut self, error: ErrorCode, session_id: i32) {
+        self.session = self.session.after(error, session_id);
+    }
+
+    /// Notes that a fetch has got no readable response.
+    pub fn failed(&mut self) {
+        self.session = self.session.after_failure();
+    }
+
+    /// Notes the outcome of a response for one partition at `now`.
+    pub fn note(&mut self, key: PartitionKey, outcome: FetchOutcome, copier: &FollowerAppender, now: Duration) {
+        let Some(copied) = self.partitions.get_mut(&key) else { return };
+        match outcome {
+            FetchOutcome::Continue => {
+                copied.end_trouble();
+                self.changed.insert(key);
+            }
+            // The caller looks up the range of the leader's log, and notes the outcome of that.
+            FetchOutcome::OutOfRange => {}
+            FetchOutcome::Gone => self.remove(&key),
+            FetchOutcome::Failed(cause, reason) => {
+                let pause = copied.begin_pause(cause, &reason, copier, now);
+                self.rest(key, now + pause);
+            }
+        }
+    }
+
+    fn readiness(&self, key: &PartitionKey, copier: &FollowerAppender, now: Duration) -> FetchReadiness {
+        let Some(followed) = self.partition(key) else { return FetchReadiness::Gone };
+        let Some(partition) = followed.partition() else { return FetchReadiness::Gone };
+        let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
+            return FetchReadiness::Gone;
+        };
+        if partition.dir().failed() {
+            return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
+        }
+        if !partition.flush_copies() {
+            return FetchReadiness::Rests(now + SYNC_PAUSE);
+        }
+        // A follower that has all records isn't throttled, or it would fall out of sync.
+        let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(copier.this);
+        if let Some(pause) = copier.throttles.follower.pause(now).filter(|_| may_be_throttled) {
+            return FetchReadiness::Rests(now + pause);
+        }
+        // The leader responds at once if it has a higher high watermark. Without a session it would do so again and again, because a
+        // follower that lacks records can't take over the leader's.
+        let is_in_session = self.session != FollowerSession::NONE;
+        FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
+    }
+
+    /// Stops fetching a partition until `until`.
+    fn rest(&mut self, key: PartitionKey, until: Duration) {
+        self.forget(&key);
+        self.wake(&key);
+        if let Some(copied) = self.partitions.get_mut(&key) {
+            copied.rests_until = Some(until);
+            self.resting.insert((until, key));
+        }
+    }
+
+    fn wake(&mut self, key: &PartitionKey) {
+        if let Some(until) = self.partitions.get_mut(key).and_then(|copied| copied.rests_until.take()) {
+            self.resting.remove(&(until, *key));
+        }
+    }
+
+    fn remove(&mut self, key: &PartitionKey) {
+        self.forget(key);
+        self.wake(key);
+        self.changed.remove(key);
+        self.partitions.remove(key);
+    }
+
+    /// Has the next fetch remove a partition from the session.
+    fn forget(&mut self, key: &PartitionKey) {
+        if self.known.remove(key).is_some() {
+            self.leaving.insert(*key);
+        }
+    }
+}
+
+impl PartitionFetchState {
+    /// Notes a failure at `now`, logs it if it is news, and returns the pause after it.
+    fn begin_pause(
+        &mut self,
+        cause: FailureSource,
+        reason: &str,
+        copier: &FollowerAppender,
+        now: Duration,
+    ) -> Duration {
+        let trouble = self.trouble.get_or_insert_with(|| Backoff::new(now));
+        let reaction = trouble.note(cause, now, copier.settings.backoff);
+        if reaction.is_reported {
+            tracing::error!(
+                topic = &*self.followed.topic,
+                partition = self.followed.key.1.0,
+                leader = self.followed.leader.0,
+                reason,
+                "a replica cannot be copied from its leader; the broker tries again"
+            );
+            self.stalled.get_or_insert_with(|| StalledPartitionGuard::new(copier.counters()));
+        }
+        reaction.pause
+    }
+
+    fn end_trouble(&mut self) {
+        if self.trouble.take().is_some_and(|trouble| trouble.was_reported()) {
+            self.stalled = None;
+            tracing::info!(
+                topic = &*self.followed.topic,
+                partition = self.followed.key.1.0,
+                leader = self.followed.leader.0,
+                "the replica is copied from its leader again"
+            );
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! The task that copies all partitions which one broker leads.
+//!
+//! A fetch waits at the leader for up to `replica.fetch.wait.max.ms`, and a broker responds to one request of a connection at a
+//! time. A partition that comes in the meantime would wait as well, and with it the producers after an election or the creation of a
+//! topic. So a second connection serves newcomers until the first one is free.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use metadata::{Image, SecurityProtocol};
+use net::outgoing::{Address, Link, LinkOptions};
+use record::BrokerId;
+use security::security_protocol::protocol_of;
+use tokio::runtime::Handle;
+use tokio::time::{sleep, timeout};
+
+use super::appender::FollowerAppender;
+use super::fetch_loop::{FetchLoop, LeaderRoute};
+use super::fetch_states::{FetchStates, NextFetch, NextStep};
+use super::inbox::Inbox;
+use super::session::FollowerSession;
+use crate::view::View;
+
+/// The things that the tasks for all leaders share.
+pub struct FetcherContext {
+    /// The part that applies responses to the logs.
+    pub copier: FollowerAppender,
+    /// The latest view of the cluster, with the addresses of the leaders.
+    pub published: Arc<ArcSwap<View>>,
+    /// The name of the listener at which brokers connect to each other.
+    pub listener: String,
+    /// The settings of connections to leaders.
+    pub link: LinkOptions,
+}
+
+/// The task that copies all partitions which one broker leads.
+pub struct FetcherTask {
+    surroundings: Arc<FetcherContext>,
+    leader: BrokerId,
+    inbox: Arc<Inbox>,
+    main: FetchLoop,
+    newcomers: FetchLoop,
+}
+
+/// The time that newcomers wait for the first connection before the second one serves them. Under load it is free that soon.
+const NEWCOMERS_PATIENCE: Duration = Duration::from_millis(5);
+/// The longest time that a fetch of newcomers waits at the leader. Others may come meanwhile.
+const NEWCOMERS_WAIT: Duration = Duration::from_millis(20);
+
+impl FetcherTask {
+    /// Creates the task for the partitions in `inbox`, which `leader` leads. Its connections run on `runtime`.
+    pub fn new(
+        surroundings: Arc<FetcherContext>,
+        leader: BrokerId,
+        inbox: Arc<Inbox>,
+        runtime: &Handle,
+    ) -> FetcherTask {
+        let lane = |session| {
+            let link = Link::new(runtime, Some(leader.0), Vec::new(), surroundings.link.clone());
+            FetchLoop::new(leader, link, FetchStates::new(session))
+        };
+        let (main, newcomers) = (lane(FollowerSession::NEW), lane(FollowerSession::NONE));
+        FetcherTask { surroundings, leader, inbox, main, newcomers }
+    }
+
+    /// Copies until this node follows the leader in no partition.
+    pub async fn run(mut self) {
+        let surroundings = Arc::clone(&self.surroundings);
+        let (copier, leader, inbox) = (&surroundings.copier, self.leader, Arc::clone(&self.inbox));
+        loop {
+            self.main.work.add(inbox.take());
+            self.main.work.registered(surroundings.own_epoch());
+            match self.main.work.next(copier, copier.clock().monotonic()) {
+                NextStep::Fetch(fetch) => {
+                    let newcomers = serve_newcomers(&mut self.newcomers, &surroundings, leader, &inbox);
+                    tokio::select! {
+                        biased;
+                        () = self.main.fetch(fetch, copier, surroundings.route(leader)) => {}
+                        never = newcomers => match never {}
+                    }
+                    self.main.work.add(self.newcomers.work.take());
+                }
+                NextStep::Wait(until) => wait(&inbox, until, copier).await,
+                NextStep::Nothing if inbox.close_if_empty() => return,
+                NextStep::Nothing => {}
+            }
+        }
+    }
+}
+
+impl Drop for FetcherTask {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.surroundings.copier.metrics.followers_ended.store(true, Relaxed);
+        }
+    }
+}
+
+/// Copies the partitions that come to `inbox` while the main lane waits for its response.
+async fn serve_newcomers(lane: &mut FetchLoop, of: &FetcherContext, leader: BrokerId, inbox: &Inbox) -> Infallible {
+    let copier = &of.copier;
+    inbox.filled().await;
+    sleep(NEWCOMERS_PATIENCE).await;
+    loop {
+        lane.work.add(inbox.take());
+        match lane.work.next(copier, copier.clock().monotonic()) {
+            NextStep::Fetch(fetch) => {
+                let fetch = NextFetch { max_wait: fetch.max_wait.min(NEWCOMERS_WAIT), ..fetch };
+                lane.fetch(fetch, copier, of.route(leader)).await;
+            }
+            NextStep::Wait(until) => wait(inbox, until, copier).await,
+            NextStep::Nothing => inbox.filled().await,
+        }
+    }
+}
+
+/// Waits until `inbox` has partitions, at most until a time on the monotonic clock.
+async fn wait(inbox: &Inbox, until: Duration, copier: &FollowerAppender) {
+    let _ = timeout(until.saturating_sub(copier.clock().monotonic()), inbox.filled()).await;
+}
+
+impl FetcherContext {
+    /// Returns the present way to a leader.
+    fn route(&self, leader: BrokerId) -> LeaderRoute {
+        let view = self.published.load();
+        let protocol = protocol_of(&self.link.connect);
+        LeaderRoute {
+            addresses: address(view.image(), leader, &self.listener, protocol).into_iter().collect(),
+            own_epoch: self.own_epoch(),
+        }
+    }
+
+    /// Returns the epoch of this broker's registration; -1 if it isn't registered.
+    fn own_epoch(&self) -> i64 {
+        self.published.load().image().broker(self.copier.this).map_or(-1, |broker| broker.epoch)
+    }
+}
+
+/// Returns the address at which `broker` serves other brokers.
+fn address(image: &Image, broker: BrokerId, listener: &str, protocol: SecurityProtocol) -> Option<Address> {
+    let endpoint = image.broker(broker)?.endpoint_for_brokers(listener, protocol)?;
+    Some(Address { host: endpoint.host.to_string(), port: endpoint.port })
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::records::{Endpoint, RegisterBrokerRecord};
+
+    use super::*;
+
+    #[test]
+    fn a_leader_is_reached_at_the_listener_for_brokers_or_one_like_it() {
+        let endpoint = |listener: &str, port, security_protocol| Endpoint {
+            listener: listener.into(),
+            host: "b".into(),
+            port,
+            security_protocol,
+        };
+        let endpoints = vec![
+            endpoint("PUBLIC", 1, SecurityProtocol::Ssl),
+            endpoint("INTERNAL", 2, SecurityProtocol::Plaintext),
+            endpoint("BROKERS", 3, SecurityProtocol::Ssl),
+        ];
+        let broker = RegisterBrokerRecord { broker_id: BrokerId(2), end_points: endpoints, ..Default::default() };
+        let mut image = Image::default();
+        image.apply(&broker.into()).unwrap();
+        let port = |listener, protocol| address(&image, BrokerId(2), listener, protocol).unwrap().port;
+        let (tls, plain) = (SecurityProtocol::Ssl, SecurityProtocol::Plaintext);
+        assert_eq!([port("BROKERS", tls), port("OTHER", tls), port("OTHER", plain)], [3, 1, 2]);
+        assert_eq!(address(&image, BrokerId(3), "BROKERS", tls), None);
+    }
+}

@@ -1,0 +1,118 @@
+//! Limits the rate at which throttled replicas are copied, so that a reassignment leaves clients enough of disks and network
+//! (KIP-73).
+//!
+//! `kafka-reassign-partitions.sh --throttle` sets the rates in the configs of brokers, and lists the replicas in those of topics.
+//! Replicas in sync are never throttled: they would fall out of sync.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use config::ThrottledRates;
+
+/// The limits on the copying of throttled replicas on this node, in both directions.
+#[derive(Debug, Default)]
+pub struct ReplicationThrottles {
+    /// The limit on the bytes that leaders on this node send (`leader.replication.throttled.rate`).
+    pub leader: Throttle,
+    /// The limit on the bytes that followers on this node fetch (`follower.replication.throttled.rate`).
+    pub follower: Throttle,
+}
+
+/// A limit on bytes per second. Bytes are counted after they were sent, so a large response is followed by a long pause.
+#[derive(Debug)]
+pub struct Throttle {
+    /// The largest number of bytes per second.
+    rate: AtomicU64,
+    /// The time on the monotonic clock, in nanoseconds, at which the bytes so far fit into the rate.
+    busy_until: AtomicU64,
+}
+
+/// The longest pause before the limit is checked again, because a new rate may apply by then.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+impl Default for Throttle {
+    /// Returns a throttle without a limit.
+    fn default() -> Throttle {
+        Throttle { rate: AtomicU64::new(u64::MAX), busy_until: AtomicU64::new(0) }
+    }
+}
+
+impl ReplicationThrottles {
+    /// Applies the rates that the configs of this broker demand now.
+    pub fn set_rates(&self, rates: ThrottledRates) {
+        self.leader.set_rate(rates.leader);
+        self.follower.set_rate(rates.follower);
+    }
+}
+
+impl Throttle {
+    /// Sets the largest number of bytes per second. `u64::MAX` means no limit.
+    pub fn set_rate(&self, rate: u64) {
+        if self.rate.swap(rate, Relaxed) != rate {
+            // A pause that the old rate demanded may be far too long.
+            self.busy_until.store(0, Relaxed);
+        }
+    }
+
+    /// Counts `bytes` that were copied for throttled replicas by `now`, a time on the monotonic clock.
+    pub fn spend(&self, bytes: u64, now: Duration) {
+        let rate = u128::from(self.rate.load(Relaxed).max(1));
+        let needed = nanoseconds(u128::from(bytes) * 1_000_000_000 / rate);
+        let now = nanoseconds(now.as_nanos());
+        let add = |until: u64| Some(until.max(now).saturating_add(needed));
+        let _ = self.busy_until.fetch_update(Relaxed, Relaxed, add);
+    }
+
+    /// Returns the time from `now` until throttled replicas may be copied again; `None` if they may be copied now.
+    pub fn pause(&self, now: Duration) -> Option<Duration> {
+        if self.rate.load(Relaxed) == 0 {
+            return Some(LONGEST_PAUSE);
+        }
+        let until = Duration::from_nanos(self.busy_until.load(Relaxed));
+        let pause = until.saturating_sub(now);
+        (!pause.is_zero()).then(|| pause.min(LONGEST_PAUSE))
+    }
+}
+
+fn nanoseconds(nanoseconds: u128) -> u64 {
+    u64::try_from(nanoseconds).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: Duration = Duration::from_secs(50);
+
+    fn ms(ms: u64) -> Duration {
+        Duration::from_millis(ms)
+    }
+
+    #[test]
+    fn bytes_are_followed_by_the_pause_that_they_need() {
+        let throttle = Throttle::default();
+        throttle.spend(1 << 30, START);
+        assert_eq!(throttle.pause(START), None, "there is no limit");
+        throttle.set_rate(1000);
+        assert_eq!(throttle.pause(START), None);
+        throttle.spend(500, START);
+        assert_eq!(throttle.pause(START), Some(ms(500)));
+        throttle.spend(100, START + ms(100));
+        assert_eq!(throttle.pause(START + ms(100)), Some(ms(500)));
+        assert_eq!(throttle.pause(START + ms(600)), None);
+        throttle.spend(1_000_000, START + ms(700));
+        assert_eq!(throttle.pause(START + ms(700)), Some(LONGEST_PAUSE), "another rate may apply by then");
+    }
+
+    #[test]
+    fn a_new_rate_ends_the_pause_of_the_old_one() {
+        let throttle = Throttle::default();
+        throttle.set_rate(0);
+        assert!(throttle.pause(START).is_some(), "nothing may be copied");
+        throttle.set_rate(1);
+        throttle.spend(1000, START);
+        throttle.set_rate(1000);
+        assert_eq!(throttle.pause(START), None);
+    }
+}

@@ -1,0 +1,209 @@
+//! Gives request handlers a consistent view of the cluster: the metadata image together with the open partitions of that image.
+//!
+//! The control thread publishes a new view after each change. A request keeps its view, so the state doesn't change while it is
+//! handled.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use access::Authorizer;
+use metadata::Image;
+use record::{PartitionIndex, Uuid};
+use security::authentication::TokenSecrets;
+use wire::{ErrorCode, KafkaError};
+
+use crate::partition::Partition;
+
+/// The number of partitions that a request to the controller may name beyond those of the cluster.
+const UNKNOWN_PARTITIONS_MAX: usize = 10_000;
+
+/// The cluster metadata at one offset of the metadata log, with all topics and the partitions that this node hosts.
+#[derive(Clone, Default)]
+pub struct View {
+    image: Arc<Image>,
+    quorum: Arc<quorum::Status>,
+    /// The access rules in force; `None` if all clients may do everything.
+    authorizer: Option<Arc<Authorizer>>,
+    /// The secrets of the delegation tokens; `None` if the node serves no tokens.
+    delegation: Option<Arc<TokenSecrets>>,
+    by_name: HashMap<Arc<str>, Arc<HostedTopic>>,
+    by_id: HashMap<Uuid, Arc<HostedTopic>>,
+}
+
+/// A topic of the cluster, with those of its partitions that this node hosts.
+pub struct HostedTopic {
+    /// The name of the topic.
+    pub name: Arc<str>,
+    /// The id of the topic.
+    pub id: Uuid,
+    /// All partitions of the topic by their index, also those that only other brokers have.
+    pub partitions: Vec<HostedPartition>,
+}
+
+/// A partition of a topic, as far as this node hosts it.
+#[derive(Clone)]
+pub enum HostedPartition {
+    /// A partition of which this node has a replica with an open log. The partition knows whether this node leads it.
+    Open(Arc<Partition>),
+    /// A partition of which this node has a replica whose log could not be opened. The node tries again from time to time.
+    Offline,
+    /// A partition of which only other brokers have replicas.
+    Elsewhere,
+}
+
+impl View {
+    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have the access rules of
+    /// their images.
+    pub fn restricted(authorizer: Authorizer) -> View {
+        View { authorizer: Some(Arc::new(authorizer)), ..View::default() }
+    }
+
+    /// Returns the authorizer, which decides what clients may do; `None` if they may do everything.
+    pub fn authorizer(&self) -> Option<&Arc<Authorizer>> {
+        self.authorizer.as_ref()
+    }
+
+    /// Returns this view with the delegation tokens of `delegation`. The views that follow it have the tokens of their images.
+    pub fn with_delegation(self, delegation: Option<TokenSecrets>) -> View {
+        View { delegation: delegation.map(Arc::new), ..self }
+    }
+
+    /// Returns the secrets of the delegation tokens; `None` if the node serves no tokens.
+    pub fn delegation(&self) -> Option<&TokenSecrets> {
+        self.delegation.as_deref()
+    }
+
+    /// Returns the cluster metadata of this view.
+    pub fn image(&self) -> &Arc<Image> {
+        &self.image
+    }
+
+    /// Returns whether a request that names this number of partitions has far more than the cluster. Each of them would
+    /// cost the controller a message, although it takes four bytes in the request.
+    pub fn are_too_many_partitions(&self, named: usize) -> bool {
+        let existing = || self.image().topics().iter().map(|topic| topic.partitions.len()).sum::<usize>();
+        named > UNKNOWN_PARTITIONS_MAX && named - UNKNOWN_PARTITIONS_MAX > existing()
+    }
+
+    /// Returns the state of the quorum that keeps the metadata log: its leader, voters and offsets.
+    pub fn quorum(&self) -> &quorum::Status {
+        &self.quorum
+    }
+
+    /// Returns this view with a newer state of the quorum that keeps the metadata log.
+    pub fn with_quorum(self, quorum: quorum::Status) -> View {
+        View { quorum: Arc::new(quorum), ..self }
+    }
+
+    /// Returns whether the cluster metadata of this view is newer than `image`, which must then not replace it.
+    pub fn is_newer_than(&self, image: &Image) -> bool {
+        self.image.end().offset > image.end().offset
+    }
+
+    /// Returns the topic with this name, with its partitions on this node; `None` if it doesn't exist.
+    pub fn topic(&self, name: &str) -> Option<&HostedTopic> {
+        self.by_name.get(name).map(Arc::as_ref)
+    }
+
+    /// Returns the topic with this id, with its partitions on this node; `None` if it doesn't exist.
+    pub fn topic_by_id(&self, id: Uuid) -> Option<&HostedTopic> {
+        self.by_id.get(&id).map(Arc::as_ref)
+    }
+
+    /// Returns all topics of the cluster with their partitions on this node, in no particular order.
+    pub fn topics(&self) -> impl Iterator<Item = &Arc<HostedTopic>> {
+        self.by_id.values()
+    }
+
+    /// Returns the number of replicas on this node whose logs could not be opened.
+    pub fn offline_replicas(&self) -> usize {
+        let partitions = self.topics().flat_map(|topic| &topic.partitions);
+        partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
+    }
+
+    /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have changed;
+    /// topics that `image` lacks are left out.
+    pub fn next(&self, image: Arc<Image>, opened: Vec<HostedTopic>) -> View {
+        let mut next = self.clone();
+        next.by_id.retain(|id, _| image.topic_by_id(*id).is_some());
+        // Compares ids, because a new topic may have the name of a deleted one.
+        next.by_name.retain(|_, topic| image.topic_by_id(topic.id).is_some());
+        for topic in opened.into_iter().map(Arc::new) {
+            next.by_name.insert(Arc::clone(&topic.name), Arc::clone(&topic));
+            next.by_id.insert(topic.id, topic);
+        }
+        if let Some(authorizer) = next.authorizer.as_mut().filter(|_| !Arc::ptr_eq(self.image.acls(), image.acls())) {
+            let acls = image.acls().iter().map(|(_, acl)| Arc::clone(acl));
+            *authorizer = Arc::new(authorizer.with_acls(acls));
+        }
+        if let Some(delegation) = next.delegation.as_mut().filter(|_| !Arc::ptr_eq(self.image.tokens(), image.tokens()))
+        {
+            *delegation = Arc::new(delegation.with_tokens(image.tokens()));
+        }
+        next.image = image;
+        next
+    }
+}
+
+impl HostedTopic {
+    /// Returns the partitions whose logs this node has open, whether it leads them or not.
+    pub fn open_partitions(&self) -> impl Iterator<Item = &Arc<Partition>> {
+        self.partitions.iter().filter_map(HostedPartition::open)
+    }
+
+    /// Returns the partition with this index if its log is open on this node.
+    pub fn open_partition(&self, index: PartitionIndex) -> Option<&Arc<Partition>> {
+        self.hosted(index)?.open()
+    }
+
+    /// Returns whether this node has a replica of the partition with this index whose log could not be opened.
+    pub fn is_offline(&self, index: PartitionIndex) -> bool {
+        matches!(self.hosted(index), Some(HostedPartition::Offline))
+    }
+
+    /// Returns whether this node has a replica of any partition of the topic.
+    pub fn has_replicas(&self) -> bool {
+        self.partitions.iter().any(|hosted| !matches!(hosted, HostedPartition::Elsewhere))
+    }
+
+    /// Returns whether this node has a replica of any partition of the topic whose log could not be opened.
+    pub fn has_offline(&self) -> bool {
+        self.partitions.iter().any(|hosted| matches!(hosted, HostedPartition::Offline))
+    }
+
+    /// Returns the partition with this index, which this node leads.
+    ///
+    /// # Errors
+    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none. Otherwise those of [`HostedTopic::replica`].
+    pub fn partition(&self, index: PartitionIndex) -> Result<&Arc<Partition>, KafkaError> {
+        let partition = self.replica(index)?;
+        if partition.is_led_here() { Ok(partition) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()) }
+    }
+
+    /// Returns the partition with this index, whether this node leads it or not.
+    ///
+    /// # Errors
+    /// UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR when its log could not be opened, or NOT_LEADER_OR_FOLLOWER when only other
+    /// brokers have replicas.
+    pub fn replica(&self, index: PartitionIndex) -> Result<&Arc<Partition>, KafkaError> {
+        match self.hosted(index) {
+            Some(HostedPartition::Open(partition)) => Ok(partition),
+            Some(HostedPartition::Offline) => Err(ErrorCode::KAFKA_STORAGE_ERROR.into()),
+            Some(HostedPartition::Elsewhere) => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()),
+            None => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+        }
+    }
+
+    fn hosted(&self, index: PartitionIndex) -> Option<&HostedPartition> {
+        self.partitions.get(usize::try_from(index.0).ok()?)
+    }
+}
+
+impl HostedPartition {
+    fn open(&self) -> Option<&Arc<Partition>> {
+        match self {
+            HostedPartition::Open(partition) => Some(partition),
+            HostedPartition::Offline | HostedPartition::Elsewhere => None,
+        }
+    }
+}

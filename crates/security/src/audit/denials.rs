@@ -1,0 +1,83 @@
+//! [`RequestDenials`]: the operations that one request could not use, so that the audit log gets few lines for it.
+
+use std::sync::{Mutex, PoisonError};
+
+use access::{Decision, Operation, Resource, ResourceType};
+
+/// The largest number of resources that one line of the audit log names.
+const NAMES_MAX: usize = 10;
+
+/// The refusals of one request so far.
+#[derive(Debug, Default)]
+pub struct RequestDenials(Mutex<Vec<DecidedOperation>>);
+
+/// The decision on an operation, for resources of one type.
+#[derive(Debug, PartialEq, Eq)]
+pub struct DecidedOperation {
+    /// The operation that the client has used or wanted to use.
+    pub operation: Operation,
+    /// The type of the resources.
+    pub kind: ResourceType,
+    /// `true` if the client may use the operation.
+    pub is_allowed: bool,
+    /// The reason for the decision on the first resource.
+    pub reason: String,
+    /// The names of the first resources. There is at least one.
+    pub names: Vec<String>,
+    /// The number of further resources, whose names are left out.
+    pub unnamed: u64,
+}
+
+impl DecidedOperation {
+    /// Creates the decision on one resource.
+    pub fn new(operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) -> DecidedOperation {
+        let names = vec![resource.name.to_owned()];
+        DecidedOperation { operation, kind: resource.kind, is_allowed, reason, names, unnamed: 0 }
+    }
+
+    fn add(&mut self, name: &str) {
+        if self.names.iter().any(|known| known == name) {
+            return;
+        }
+        match self.names.len() < NAMES_MAX {
+            true => self.names.push(name.to_owned()),
+            false => self.unnamed += 1,
+        }
+    }
+}
+
+impl RequestDenials {
+    /// Adds the refusal of `operation` on `resource`.
+    pub fn add(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match all.iter_mut().find(|refused| (refused.operation, refused.kind) == (operation, resource.kind)) {
+            Some(refused) => refused.add(resource.name),
+            None => all.push(DecidedOperation::new(operation, resource, false, decision.to_string())),
+        }
+    }
+
+    /// Removes all refusals and returns them, one for each operation and type of resources.
+    pub fn take(&self) -> Vec<DecidedOperation> {
+        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_refusals_of_one_operation_become_one_with_the_first_names() {
+        let refusals = RequestDenials::default();
+        let topics: Vec<String> = (0..1_000).map(|number| format!("t{number}")).collect();
+        for name in topics.iter().chain(&topics[..5]) {
+            refusals.add(Operation::Describe, Resource::topic(name), &Decision::NotAllowed);
+        }
+        refusals.add(Operation::Read, Resource::topic("t1"), &Decision::NotAllowed);
+        let taken = refusals.take();
+        let [described, read] = &taken[..] else { panic!("{taken:?}") };
+        assert_eq!((&described.names[..], described.unnamed), (&topics[..10], 990));
+        assert_eq!((&read.names[..], read.unnamed), (&topics[1..2], 0));
+        assert!(refusals.take().is_empty());
+    }
+}

@@ -1,0 +1,31 @@
+//! Lets clients log in at listeners with SASL, and this node at other nodes.
+//!
+//! ```text
+//! sasl.* settings, --as --> settings --> listener (SaslListener) <-- handlers: SaslHandshake, SaslAuthenticate
+//!                                 |             |  |
+//!                                 |             |  accounts: the users of SCRAM, from the cluster metadata
+//!                                 |             signers: the keys of an identity provider, from a file or a URL
+//!                                 |                '- outage: when old keys run out
+//!                                 '--> the login of this node, with which it connects to others
+//! ```
+//!
+//! [`LoginState`] is the progress of one client. [`turn`](api::turn) serves nothing else until the client has logged in.
+
+mod delegation_tokens;
+mod error;
+mod jwks;
+mod jwks_outage;
+mod listener;
+mod login_state;
+mod scram_accounts;
+mod settings;
+
+pub use delegation_tokens::TokenSecrets;
+pub use error::AuthenticationError;
+pub use jwks::JwksThread;
+pub use listener::{Authentication, AuthenticationSources, LoginContext, SaslListener};
+pub use login_state::{LoginFailure, LoginGate, LoginState, SaslAnswer};
+pub use settings::{NodeLogin, ScramUser, login_to};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,159 @@
+//! [`CertificateSigner`]: has the private authority of the cluster sign the certificates of nodes. One node has its key, or
+//! several do.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use host::Disk;
+use metadata::Image;
+use net::outgoing::{Address, CallError, ConnectOptions, Connection, Protection, Tls};
+use record::BrokerId;
+use tls::{Authority, AuthorityError, Certificate, CheckedRequest};
+use wire::ErrorCode;
+use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
+
+use crate::security_protocol::protocol_of;
+
+/// The longest time for opening a connection to another node, and for its response.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The size of the largest response with a certificate, in bytes.
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
+
+/// The certificate of a node, and that of the authority that has signed it. Both are in PEM.
+#[derive(Debug)]
+pub struct SignedCertificate {
+    /// The certificate of the node.
+    pub certificate: String,
+    /// The certificate of the authority.
+    pub authority: String,
+}
+
+/// The reason why a node gets no certificate.
+#[derive(Debug, thiserror::Error)]
+pub enum SigningError {
+    /// The authority refuses the request, or a file cannot be used. The text says what to do.
+    #[error("{0}")]
+    Refused(String),
+    /// No node that has the key of the authority has answered. The text names the last reason.
+    #[error("{0}")]
+    Unavailable(String),
+}
+
+/// The way to the key of the cluster's private authority: in this node's directory, or on another node.
+pub struct CertificateSigner {
+    /// The disk with the directory of the authority.
+    pub disk: Disk,
+    /// The directory that may have the key of the authority.
+    pub dir: PathBuf,
+    /// The id of this node.
+    pub node: BrokerId,
+    /// The name of the listener at which brokers serve each other.
+    pub listener: String,
+    /// The settings of connections to other brokers.
+    pub connect: ConnectOptions,
+}
+
+/// A checked request for the certificate of a node, with the authority that can sign it.
+pub struct PendingCertificate {
+    authority: Authority,
+    request: CheckedRequest,
+    /// The options of connections that trust only the certificate which the request renews; `None` for an invitation.
+    to_holder: Option<ConnectOptions>,
+}
+
+impl PendingCertificate {
+    /// Returns the certificate that the request renews, and connection options that trust only that certificate.
+    /// Returns `None` for a request with an invitation.
+    pub fn renewed(&self) -> Option<(&Certificate, &ConnectOptions)> {
+        self.request.renewed().zip(self.to_holder.as_ref())
+    }
+
+    /// Signs the certificate. `is_member` says that a node of the cluster has the renewed one.
+    pub fn sign(&self, is_member: bool, now_ms: i64) -> Result<SignedCertificate, SigningError> {
+        let signed = self.authority.sign_request(&self.request, is_member, now_ms)?;
+        tracing::info!(certificate = %signed, "signed the certificate of a node");
+        Ok(SignedCertificate { certificate: signed.to_pem(), authority: self.authority.certificate().to_pem() })
+    }
+}
+
+impl CertificateSigner {
+    /// Reads the authority's files and checks a node's request for a certificate.
+    /// Returns `None` if this node lacks the authority's key.
+    pub fn check(&self, request: &str, now_ms: i64) -> Result<Option<PendingCertificate>, SigningError> {
+        let Some(authority) = Authority::find(&self.disk, &self.dir, now_ms)? else { return Ok(None) };
+        let request = authority.check_request(request.as_bytes(), now_ms)?;
+        let to_holder = request.renewed().map(|old| to_holder(&authority, old)).transpose()?;
+        Ok(Some(PendingCertificate { authority, request, to_holder }))
+    }
+
+    /// Asks the other brokers in `image`, one after the other, until one of them signs the certificate.
+    pub async fn ask_others(&self, request: &str, image: &Image) -> Result<SignedCertificate, SigningError> {
+        let request = NodeCertificateRequest { request, is_passed_on: true };
+        let mut failure = SigningError::Unavailable("no other node runs".to_owned());
+        for broker in image.brokers().filter(|broker| broker.id != self.node && !broker.fenced) {
+            let endpoint = broker.endpoint_for_brokers(&self.listener, protocol_of(&self.connect));
+            let Some(endpoint) = endpoint else { continue };
+            let address = Address { host: endpoint.host.to_string(), port: endpoint.port };
+            match ask_for_certificate(&address, &self.connect, &request).await {
+                Ok(signed) => return Ok(signed),
+                // The refusal of an authority says more than the silence of other nodes.
+                Err(SigningError::Unavailable(_)) if matches!(failure, SigningError::Refused(_)) => {}
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure)
+    }
+}
+
+/// Returns the options of connections that present the certificate of this node, and trust only `certificate`.
+fn to_holder(authority: &Authority, certificate: &Certificate) -> Result<ConnectOptions, SigningError> {
+    let own = authority.server_settings().keystore_location;
+    let tls = Tls::read(|key| match key {
+        "ssl.keystore.location" => Some(own.as_ref()?.to_string_lossy().into_owned()),
+        "ssl.truststore.certificates" => Some(certificate.to_pem()),
+        _ => None,
+    });
+    let tls = tls.map_err(|error| SigningError::Unavailable(error.to_string()))?;
+    // The node that has asked must get the result in its own time.
+    let options = connect_options(Protection { tls: Some(tls), sasl: None });
+    Ok(ConnectOptions { connect_timeout: PATIENCE * 3 / 4, ..options })
+}
+
+/// Returns the options of connections over which a node asks for a certificate.
+pub fn connect_options(protection: Protection) -> ConnectOptions {
+    ConnectOptions {
+        client_id: "ottla-node".to_owned(),
+        software: "ottla",
+        connect_timeout: PATIENCE,
+        request_timeout: PATIENCE,
+        max_response_bytes: RESPONSE_BYTES_MAX,
+        protection,
+    }
+}
+
+/// Asks the node at `address` to have a certificate signed.
+pub async fn ask_for_certificate(
+    address: &Address,
+    options: &ConnectOptions,
+    request: &NodeCertificateRequest<'_>,
+) -> Result<SignedCertificate, SigningError> {
+    let unavailable = |error: CallError| SigningError::Unavailable(error.to_string());
+    let connection = Connection::open(address, options).await.map_err(|error| unavailable(error.into()))?;
+    let response = connection.call_unlisted(request).await.map_err(unavailable)?;
+    let response = response.read::<NodeCertificateResponse<'_>>().map_err(unavailable)?;
+    let text = || response.error_message.map_or_else(|| response.error_code.to_string(), str::to_owned);
+    match response.error_code {
+        ErrorCode::NONE => Ok(SignedCertificate {
+            certificate: response.certificate.to_owned(),
+            authority: response.authority.to_owned(),
+        }),
+        ErrorCode::BROKER_NOT_AVAILABLE => Err(SigningError::Unavailable(text())),
+        _ => Err(SigningError::Refused(text())),
+    }
+}
+
+impl From<AuthorityError> for SigningError {
+    fn from(error: AuthorityError) -> SigningError {
+        SigningError::Refused(error.to_string())
+    }
+}

@@ -1,0 +1,31 @@
+//! Protects a node and its clients: who a client is, what it may do, and how much it may use.
+//!
+//! - [`listeners`] and [`encryption`]: whom a listener serves, and its certificates.
+//! - [`authentication`]: logins by SASL, of clients at this node and of this node at others.
+//! - [`authorization`] and [`audit`]: the check of each operation against the ACLs, and the log of denials and changes.
+//! - [`quotas`]: limits on bytes, time and changes of the metadata.
+//!
+//! The mechanisms themselves are in the crates `sasl`, `tls` and `access`. This crate applies the settings and the cluster metadata to them.
+
+pub mod audit;
+pub mod authentication;
+pub mod authorization;
+pub mod encryption;
+pub mod host_names;
+pub mod listeners;
+pub mod quotas;
+pub mod security_protocol;
+
+use std::sync::Arc;
+
+/// The parts of a node that this crate has.
+pub struct Security {
+    /// The logins of clients at the listeners with SASL.
+    pub authentication: authentication::Authentication,
+    /// The certificates of the encrypted listeners, which clients can replace.
+    pub certificates: Arc<encryption::Certificates>,
+    /// The audit log; `None` if the operator wants none.
+    pub audit: Option<Arc<audit::AuditLog>>,
+    /// The allowances of clients, by the quotas of the cluster.
+    pub quotas: quotas::Quotas,
+}

@@ -1,0 +1,4 @@
+//! Describes listeners: whom each one serves, and which ones are insecure.
+
+pub mod audience;
+pub mod insecure;

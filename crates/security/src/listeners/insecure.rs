@@ -1,0 +1,137 @@
+//! Finds the doors that an operator may have left open: listeners at which others on the network can connect or read along, and users whose
+//! rights nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its findings.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use config::{Authorization, Config, STANDARD_AUTHORIZER};
+
+use crate::encryption::EncryptedListener;
+
+/// The protection of a listener.
+#[derive(Debug, Clone, Copy)]
+pub struct ListenerProtection {
+    /// `true` if other machines can connect to the listener.
+    pub is_on_network: bool,
+    /// `true` if clients must use TLS.
+    pub is_encrypted: bool,
+    /// `true` if clients must log in, or need a certificate.
+    pub knows_users: bool,
+}
+
+/// A door that is open, with the way to close it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SecurityWarning {
+    /// A clause that says what others can do.
+    pub danger: &'static str,
+    /// A clause with the settings that close the door.
+    pub advice: String,
+}
+
+impl ListenerProtection {
+    /// Returns the protection of each listener of a node, which is bound to `addresses`. `encrypted` has the encryption of each one.
+    pub fn all(
+        config: &Config,
+        addresses: &[SocketAddr],
+        encrypted: &[Option<Arc<EncryptedListener>>],
+    ) -> Vec<ListenerProtection> {
+        let listeners = config.listeners.iter().zip(addresses).zip(encrypted);
+        let guard = |((listener, address), encrypted): ((&config::Listener, &SocketAddr), &Option<_>)| {
+            let needs_certificate =
+                encrypted.as_ref().is_some_and(|tls: &Arc<EncryptedListener>| tls.needs_client_certificate);
+            ListenerProtection {
+                is_on_network: is_on_network(*address),
+                is_encrypted: listener.is_encrypted,
+                knows_users: listener.has_sasl || needs_certificate,
+            }
+        };
+        listeners.map(guard).collect()
+    }
+
+    /// Returns the danger for a listener that others on the network can use against its clients; `None` if there is none.
+    pub fn open_door(self) -> Option<SecurityWarning> {
+        let (danger, advice) = match (self.is_encrypted, self.knows_users) {
+            _ if !self.is_on_network => return None,
+            (true, true) => return None,
+            (false, false) => (
+                "everybody on the network can connect without a login, and read what others send",
+                "add --tls and --login, or use SASL_SSL",
+            ),
+            (true, false) => {
+                ("everybody on the network can connect without a login", "add --login, or set ssl.client.auth=required")
+            }
+            (false, true) => (
+                "others on the network can read what clients send, also the passwords of PLAIN",
+                "add --tls, or use SASL_SSL",
+            ),
+        };
+        Some(SecurityWarning { danger, advice: advice.to_owned() })
+    }
+}
+
+/// Returns whether other machines can connect to a listener on `address`.
+pub fn is_on_network(address: SocketAddr) -> bool {
+    !address.ip().to_canonical().is_loopback()
+}
+
+/// Returns the danger for a node whose listeners know their users, while no access rules hold for them; `None` if there is none, or if the
+/// operator wants that.
+pub fn unlimited_users(guards: &[ListenerProtection], authorization: &Authorization) -> Option<SecurityWarning> {
+    let is_open = matches!(authorization, Authorization::Unset) && guards.iter().any(|guard| guard.knows_users);
+    is_open.then(|| SecurityWarning {
+        danger: "every user may do everything, also what only nodes and administrators need",
+        advice: format!("set authorizer.class.name={STANDARD_AUTHORIZER} and super.users"),
+    })
+}
+
+/// Logs a warning for each open door of a node with these listeners.
+pub fn warn(config: &Config, guards: &[ListenerProtection]) {
+    for (listener, guard) in config.listeners.iter().zip(guards) {
+        if let Some(SecurityWarning { danger, advice }) = guard.open_door() {
+            tracing::warn!(listener = listener.name, "{danger}: {advice}");
+        }
+    }
+    if let Some(SecurityWarning { danger, advice }) = unlimited_users(guards, &config.authorization) {
+        tracing::warn!("{danger}: {advice}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use access::Settings;
+
+    use super::*;
+
+    #[test]
+    fn listeners_on_the_network_need_encryption_and_users() {
+        for (address, is_encrypted, knows_users, advice) in [
+            ("127.0.0.1:9092", false, false, None),
+            ("[::ffff:127.0.0.1]:9092", false, false, None),
+            ("0.0.0.0:9092", false, false, Some("add --tls and --login, or use SASL_SSL")),
+            ("[::]:9092", true, false, Some("add --login, or set ssl.client.auth=required")),
+            ("10.0.0.1:9092", false, true, Some("add --tls, or use SASL_SSL")),
+            ("10.0.0.1:9092", true, true, None),
+        ] {
+            let guard = ListenerProtection {
+                is_on_network: is_on_network(address.parse().unwrap()),
+                is_encrypted,
+                knows_users,
+            };
+            assert_eq!(guard.open_door().map(|door| door.advice).as_deref(), advice, "{address} {guard:?}");
+        }
+    }
+
+    #[test]
+    fn users_need_an_authorizer_unless_the_operator_wants_none() {
+        let guard = |knows_users| ListenerProtection { is_on_network: false, is_encrypted: false, knows_users };
+        for (knows_users, authorization, is_open) in [
+            (false, Authorization::Unset, false),
+            (true, Authorization::Unset, true),
+            (true, Authorization::Off, false),
+            (true, Authorization::On(Settings::default()), false),
+        ] {
+            let door = unlimited_users(&[guard(false), guard(knows_users)], &authorization);
+            assert_eq!(door.is_some(), is_open, "{knows_users} {authorization:?}");
+        }
+    }
+}
