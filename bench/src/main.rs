@@ -8,44 +8,27 @@
     reason = "a program beside the broker: it has clocks, files and sockets of its own"
 )]
 
-mod clients;
-mod cluster;
-mod cold;
-mod compaction;
-mod conditions;
-mod connections;
-mod durable;
-mod e2e;
-mod encrypted;
-mod fill;
-mod floor;
-mod groups;
-mod harness;
-mod idle;
-mod kafka;
-mod lookups;
-mod metadata;
-mod plot;
-mod recovery;
+mod load;
+mod programs;
+mod protocol_client;
 mod report;
-mod scale;
-mod security;
-mod sessions;
-mod speed;
-mod steady;
-mod strangers;
-mod target;
-mod transactions;
+mod servers;
 
 use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
 
-use conditions::Conditions;
-use e2e::{batch, raw};
-use harness::Setup;
+use programs::{
+    cluster, cold_reads, compaction, durable_writes, encryption, fetch_sessions, groups, idle_connections,
+    idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions, unfinished_handshakes,
+};
+use protocol_client::{batch, raw};
 use report::Outputs;
+use report::run_conditions::Conditions;
+use servers::broker_process::Setup;
+use servers::floor;
+use servers::measured_server;
 
 /// Measures the ottla binary.
 #[derive(Parser)]
@@ -127,7 +110,7 @@ enum Program {
         count: usize,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<target::Beside>,
+        beside: Vec<measured_server::Beside>,
     },
     /// Measures Metadata requests with many partitions.
     Metadata {
@@ -148,13 +131,13 @@ enum Program {
         rounds: usize,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<target::Beside>,
+        beside: Vec<measured_server::Beside>,
     },
     /// Measures the CPU time and memory of heartbeats, groups, members and offsets.
     GroupCosts {
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<target::Beside>,
+        beside: Vec<measured_server::Beside>,
     },
     /// Measures the speed and CPU time of writing and reading, compared with the floor.
     Speed {
@@ -175,7 +158,7 @@ enum Program {
         with_kafka: Option<PathBuf>,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<target::Beside>,
+        beside: Vec<measured_server::Beside>,
     },
     /// Measures the cost of many connections, partitions and consumers, and of large logs.
     Scale {
@@ -317,17 +300,19 @@ fn main() -> Result<()> {
     let report = match program {
         Program::Lookups { sizes, count } => lookups::run(&setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(&setup, &partitions, bulk_gb)?,
-        Program::Idle { partitions } => idle::run(&setup, partitions)?,
-        Program::Durable { producers, seconds, rounds, with_kafka } => {
-            durable::run(&setup, &durable::Options { producers, seconds, rounds, kafka: with_kafka }, &outputs)?
-        }
+        Program::Idle { partitions } => idle_partitions::run(&setup, partitions)?,
+        Program::Durable { producers, seconds, rounds, with_kafka } => durable_writes::run(
+            &setup,
+            &durable_writes::Options { producers, seconds, rounds, kafka: with_kafka },
+            &outputs,
+        )?,
         Program::Scale { only, connections, partitions, kafka_partitions_max, consumers, sizes, with_kafka } => {
             let kafka = with_kafka;
             let options =
                 scale::Options { only, connections, partitions, kafka_partitions_max, consumers, sizes, kafka };
             scale::run(&setup, &options, &outputs)?
         }
-        Program::Sessions { partitions } => sessions::run(&setup, partitions)?,
+        Program::Sessions { partitions } => fetch_sessions::run(&setup, partitions)?,
         Program::Transactions { records, count, beside } => transactions::run(&setup, &records, count, &beside)?,
         Program::Metadata { partitions } => metadata::run(&setup, partitions)?,
         Program::Rebalances { members, partitions, rounds, beside } => {
@@ -337,12 +322,12 @@ fn main() -> Result<()> {
             let options = speed::Options { rounds, only, placement, quick, kafka: with_kafka, beside };
             speed::run(&setup, &options, &outputs)?
         }
-        Program::Cold { gigabytes, pace } => cold::run(&setup, cold::Options { gigabytes, pace })?,
+        Program::Cold { gigabytes, pace } => cold_reads::run(&setup, cold_reads::Options { gigabytes, pace })?,
         Program::Compaction { million_keys, value_bytes, with_kafka } => {
             compaction::run(&setup, &compaction::Options { million_keys, value_bytes, kafka: with_kafka }, &outputs)?
         }
         Program::Encrypted { rounds, quick, with_kafka } => {
-            encrypted::run(&setup, &encrypted::Options { rounds, quick, kafka: with_kafka }, &outputs)?
+            encryption::run(&setup, &encryption::Options { rounds, quick, kafka: with_kafka }, &outputs)?
         }
         Program::Security { rounds, with_kafka } => {
             security::run(&setup, &security::Options { rounds, kafka: with_kafka }, &outputs)?
@@ -353,13 +338,13 @@ fn main() -> Result<()> {
             cluster::run(&setup, &options, &outputs)?
         }
         Program::Strangers { slow, hasty_per_second, seconds } => {
-            let options = strangers::Options { slow, hasty_per_second, seconds };
-            strangers::run(&setup, &options, &outputs)?
+            let options = unfinished_handshakes::Options { slow, hasty_per_second, seconds };
+            unfinished_handshakes::run(&setup, &options, &outputs)?
         }
-        Program::Steady { minutes } => steady::run(&setup, minutes, &outputs)?,
+        Program::Steady { minutes } => soak::run(&setup, minutes, &outputs)?,
         Program::Floor { .. } => unreachable!("it measures nothing"),
         Program::GroupCosts { beside } => groups::costs(&setup, &beside)?,
-        Program::Connections { counts } => connections::run(&setup, &counts)?,
+        Program::Connections { counts } => idle_connections::run(&setup, &counts)?,
     };
     outputs.print(&report);
     outputs.keep(&report)

@@ -1,13 +1,16 @@
 //! The results of a benchmark as a table, as JSON and as a chart.
 
+pub mod bar_chart;
+pub mod run_conditions;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::{Map, Value, json};
 
-use crate::conditions::Conditions;
-use crate::plot;
+use crate::report::bar_chart;
+use crate::report::run_conditions::Conditions;
 
 /// The results of a benchmark: a table with named columns, which can also be drawn as a chart.
 pub struct Report {
@@ -72,16 +75,16 @@ impl Report {
     }
 
     fn svg(&self) -> String {
-        let Some(plotted) = self.plot else { return plot::svg(self.name, &[]) };
+        let Some(plotted) = self.plot else { return bar_chart::svg(self.name, &[]) };
         let at = |name: &str| self.columns.iter().position(|&column| column == name);
         let cell = |row: &[Value], name: &str| at(name).map_or(Value::Null, |at| row[at].clone());
         let bar = |row: &Vec<Value>| {
             let group = plotted.group.iter().map(|&name| text(&cell(row, name))).collect::<Vec<_>>().join(" ");
             let figure = cell(row, plotted.figure).as_f64()?;
-            Some(plot::Bar { group, name: text(&cell(row, plotted.bar)), figure })
+            Some(bar_chart::Bar { group, name: text(&cell(row, plotted.bar)), figure })
         };
-        let bars: Vec<plot::Bar> = self.rows.iter().filter_map(bar).collect();
-        plot::svg(&format!("{}: {}", self.name, plotted.figure), &bars)
+        let bars: Vec<bar_chart::Bar> = self.rows.iter().filter_map(bar).collect();
+        bar_chart::svg(&format!("{}: {}", self.name, plotted.figure), &bars)
     }
 }
 

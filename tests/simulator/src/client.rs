@@ -1,5 +1,7 @@
 //! The client: it asks for changes of the cluster, writes records, and remembers every answer.
 
+pub(crate) mod transactional_producers;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,12 +15,11 @@ use metadata::decide::{
 use metadata::{Image, Intent, Refusal, Reply};
 use record::{Offset, Uuid};
 
-use crate::founding::CONTROLLERS;
-use crate::hosting::{DURABLE, is_compacted, is_durable};
-use crate::keyed::Keyed;
-use crate::packet::{NewRecord, Node, Packet, RecordContent, Request, Response};
-use crate::transactions::Transactions;
-use crate::truth::Violation;
+use crate::client::transactional_producers::Transactions;
+use crate::invariants::violation::Violation;
+use crate::network::packet::{Keyed, NewRecord, Node, Packet, RecordContent, Request, Response};
+use crate::node::preformed_cluster::CONTROLLERS;
+use crate::topic_settings::{DURABLE, is_compacted, is_durable};
 
 /// The number of topics to which the client writes all the time.
 const BUSY_TOPICS: usize = 3;

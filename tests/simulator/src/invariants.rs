@@ -1,67 +1,8 @@
-//! The invariants of replication (KIP-966), which are checked after each step of a broker.
+//! The invariants that hold at every moment, with the records and metadata against which the nodes are checked.
 
-use std::sync::Arc;
-
-use broker::simulated::{Partition as Replica, PartitionKey};
-use metadata::Image;
-use record::BrokerId;
-
-use crate::committed::{check_metadata, describe};
-use crate::packet::Node;
-use crate::process::Process;
-use crate::truth::Violation;
-use crate::world::World;
-
-impl World {
-    /// Checks the replicas of `node`, and those of all nodes where more records are committed or the metadata have changed.
-    pub(crate) fn check_replicas(&mut self, node: Node) -> Result<(), Violation> {
-        let process = self.machines.get_mut(&node).and_then(|machine| machine.process.as_mut());
-        let Some(process) = process else { return Ok(()) };
-        let mut changed = self.committed.check(&mut process.broker.hosting)?;
-        let Some(image) = self.truth.newest().cloned() else { return Ok(()) };
-        if self.judged.as_ref().is_none_or(|judged| judged.end() != image.end()) {
-            let before = self.judged.replace(Arc::clone(&image));
-            check_metadata(before.as_deref(), &image)?;
-            let mut stops = std::mem::take(&mut self.stops);
-            stops.forget(&image, |id| self.registered(&image, id).is_some());
-            self.stops = stops;
-            let topics = image.topics().iter();
-            changed = topics.flat_map(|topic| topic.partitions().map(|(index, _)| (topic.id, index))).collect();
-        }
-        changed.iter().try_for_each(|key| self.check_members(&image, key))
-    }
-
-    /// Checks that all replicas which are in sync, or may lead, have the committed records of a partition.
-    fn check_members(&self, image: &Image, key: &PartitionKey) -> Result<(), Violation> {
-        let Some(topic) = image.topic_by_id(key.0).filter(|_| !self.committed.given_up.contains(key)) else {
-            return Ok(());
-        };
-        let partition = topic.partition(key.1).expect("partitions are never removed");
-        for id in partition.isr.iter().chain(partition.elr()) {
-            // A process that has not registered yet is out of sync as soon as it does.
-            let Some(replica) = self.replica(image, *id, *key) else { continue };
-            let (end, committed) = (replica.reader().end().offset, self.committed.end(key));
-            if end < committed {
-                return Err(Violation(format!(
-                    "node {id} may lead {}-{}, but ends at {end} and lacks committed records up to {committed}: {}",
-                    topic.name,
-                    key.1,
-                    describe(partition)
-                )));
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the running process that has the registration of the broker `id` in `image`.
-    pub(crate) fn registered(&self, image: &Image, id: BrokerId) -> Option<&Process> {
-        let epoch = image.broker(id)?.epoch;
-        let mut processes = self.machines.values().filter_map(|machine| machine.process.as_ref());
-        processes.find(|process| process.broker.id() == id && process.broker.life.epoch() == Some(epoch))
-    }
-
-    /// Returns the open replica of a partition on the registered process of the broker `id`.
-    pub(crate) fn replica(&self, image: &Image, id: BrokerId, key: PartitionKey) -> Option<&Arc<Replica>> {
-        self.registered(image, id)?.broker.hosting.replicas.partition(key)
-    }
-}
+pub(crate) mod committed_records;
+pub(crate) mod compacted_records;
+pub(crate) mod metadata_history;
+pub(crate) mod unclean_stops;
+pub(crate) mod violation;
+pub(crate) mod watched_replica;

@@ -31,57 +31,31 @@
 
 #![forbid(unsafe_code)]
 
-mod beginnings;
-mod broker;
 mod client;
-mod committed;
-mod controlling;
-mod disturbances;
-mod faults;
-mod founding;
-mod health;
-mod hosting;
-mod introducing;
 mod invariants;
-mod keyed;
-mod machine;
-mod membership;
 mod network;
-mod operation;
-mod operations;
-mod operator;
-mod packet;
-mod planted;
-mod probing;
-mod process;
-mod replicating;
+mod node;
+mod protocol_rules;
 mod report;
-mod serve;
-mod starting;
-mod stops;
-mod transactions;
-mod truth;
-mod unclean;
-mod verdict;
+mod scenarios;
+mod topic_settings;
 mod world;
 
-use std::time::Duration;
-
-pub use operation::Operation;
-pub use planted::{Rule, without};
+pub use invariants::violation::Violation;
+pub use protocol_rules::{Rule, without};
 pub use record::planted::{Bug, with};
 pub use report::Report;
-pub use truth::Violation;
+pub use scenarios::operation::Operation;
+pub use scenarios::random_faults::CHAOS;
 
-/// The virtual time for which faults strike.
-pub const CHAOS: Duration = Duration::from_secs(30);
+use scenarios::{operated_cluster, random_faults};
 
 /// Simulates one cluster. Equal seeds give equal results.
 pub fn simulate(seed: u64) -> Result<Report, Violation> {
-    verdict::simulate(seed)
+    random_faults::simulate(seed)
 }
 
 /// Simulates one cluster that an operator founds and looks after. The seed chooses the operations, unless all are to be `only` one.
 pub fn operate(seed: u64, only: Option<Operation>) -> Result<Report, Violation> {
-    operations::simulate(seed, only)
+    operated_cluster::simulate(seed, only)
 }

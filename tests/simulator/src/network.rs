@@ -1,11 +1,13 @@
 //! The simulated network: it delays, loses and duplicates messages, and cuts links in one direction or both.
 
+pub(crate) mod packet;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use host::Rng;
 
-use crate::packet::{CLIENT, Node, Packet, Request, Response};
+use crate::network::packet::{CLIENT, Node, Packet, Request, Response};
 
 /// The state of all links between nodes.
 #[derive(Debug)]

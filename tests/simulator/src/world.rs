@@ -1,5 +1,10 @@
 //! The world of one seed: machines, the network between them, and a queue of events in virtual time.
 
+pub(crate) mod fault_injection;
+pub(crate) mod health_checks;
+pub(crate) mod operator_steps;
+pub(crate) mod replica_checks;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,19 +16,19 @@ use metadata::Image;
 use record::Uuid;
 
 use crate::client::Client;
-use crate::committed::{Committed, describe};
-use crate::faults::Repair;
-use crate::founding::{Founded, NODES};
-use crate::hosting::is_compacted;
-use crate::keyed::Keyed;
-use crate::machine::{Machine, socket_address};
+use crate::invariants::committed_records::{Committed, describe};
+use crate::invariants::metadata_history::Truth;
+use crate::invariants::unclean_stops::{Loss, Stops};
+use crate::invariants::violation::Violation;
+use crate::network::packet::{CLIENT, Keyed, Node, Outbox, Packet, RecordContent};
 use crate::network::{Filters, Network, refusal};
-use crate::packet::{CLIENT, Node, Outbox, Packet, RecordContent};
-use crate::process::{Exit, Process};
+use crate::node::cluster_discovery::Starter;
+use crate::node::machine::{Machine, socket_address};
+use crate::node::preformed_cluster::{Founded, NODES};
+use crate::node::process::Process;
+use crate::node::process_exit::Exit;
 use crate::report::Report;
-use crate::starting::Starter;
-use crate::stops::{Loss, Stops};
-use crate::truth::{Truth, Violation};
+use crate::topic_settings::is_compacted;
 
 /// The time between two turns of an idle process.
 const TURN: Duration = Duration::from_millis(50);
@@ -57,6 +62,18 @@ enum Event {
     /// A fault strikes. The number is that of the period of faults, so that none strikes in a later one.
     Strike(u64),
     Repair(Repair),
+}
+
+/// The end of a fault.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Repair {
+    Link(Node, Node),
+    /// The network is as fast and reliable as before.
+    Weather,
+    Disk(Node),
+    Firewall(Node),
+    /// No further faults strike.
+    All,
 }
 
 /// All that exists in one simulation.

@@ -1,12 +1,12 @@
 //! The checks that need the whole history of requests and responses. [`History::read`] makes those that need a single response.
 
 mod lookups;
-mod loss;
-mod monotonic;
-mod order;
-mod skips;
+mod lost_records;
+mod monotonic_offsets;
+mod record_order;
+mod skipped_offsets;
 mod transactions;
-mod unique;
+mod unique_offsets;
 
 use crate::history::History;
 use crate::{Class, Options};
@@ -14,12 +14,12 @@ use crate::{Class, Options};
 /// Runs every check that compares responses with each other, such as that for lost records, and adds the violations to
 /// `history.found`.
 pub fn all(history: &mut History, options: &Options) {
-    unique::check(history);
-    loss::check(history, options);
-    order::check(history, options);
-    monotonic::check(history);
+    unique_offsets::check(history);
+    lost_records::check(history, options);
+    record_order::check(history, options);
+    monotonic_offsets::check(history);
     lookups::check(history, options);
-    skips::check(history);
+    skipped_offsets::check(history);
     transactions::check(history);
     if let Some(limit_ns) = options.progress_within_ns {
         progress(history, limit_ns);

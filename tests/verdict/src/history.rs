@@ -5,9 +5,8 @@ use std::collections::HashMap;
 use std::io;
 
 use crate::event::{Entry, Event, Kind, MARKER, Phase, flags};
-use crate::facts::Sends;
-use crate::judge::Counts;
-use crate::log::{ACKED, COMMITTED, Era, FINAL, Log, Lookup, Observation, SEEN, Skip};
+use crate::partition_facts::{ACKED, COMMITTED, Era, FINAL, Log, Lookup, Observation, SEEN, Skip};
+use crate::sent_records::Sends;
 use crate::transactions::{Outcome, Transactions};
 use crate::{Class, Durability, Ledger, Options, Violation};
 
@@ -15,6 +14,27 @@ use crate::{Class, Durability, Ledger, Options, Violation};
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 /// The maximum number of violations that are kept. More would say nothing new.
 const FOUND_MAX: usize = 10_000;
+
+/// The size of the history that was checked: the numbers of events, records and faults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// The number of recorded events: starts and results of operations, and faults.
+    pub events: u64,
+    /// The number of records that clients sent.
+    pub sent: u64,
+    /// The number of records that the broker acknowledged.
+    pub acked: u64,
+    /// The number of records that clients read, counting each read.
+    pub read: u64,
+    /// The number of acknowledged or read records that are missing because of power cuts, as the options allow.
+    pub lost_to_cuts: u64,
+    /// The number of times that the broker was killed or lost its power.
+    pub faults: u64,
+    /// The number of transactions that clients began.
+    pub transactions: u64,
+    /// The number of transactions whose commit was confirmed.
+    pub committed: u64,
+}
 
 /// The sends, deletions, faults and responses from all ledgers, and the violations found so far.
 #[derive(Default)]

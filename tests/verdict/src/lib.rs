@@ -17,16 +17,21 @@
     reason = "this test program is no part of the broker and opens its files directly"
 )]
 
-mod around;
 mod checks;
 pub mod event;
-mod facts;
+mod guarantees;
 mod history;
 mod judge;
 mod ledger;
-mod log;
+mod partition_facts;
+mod sent_records;
 mod transactions;
+mod violation;
+mod violation_context;
 
 pub use event::{Entry, Event, Kind, MARKER, Phase, flags};
-pub use judge::{Class, Counts, Damage, Durability, Options, Verdict, Violation, judge};
+pub use guarantees::{Damage, Durability, Options};
+pub use history::Counts;
+pub use judge::{Verdict, judge};
 pub use ledger::{Ledger, Reader, Writer};
+pub use violation::{Class, Violation};

@@ -1,9 +1,9 @@
 //! Checks the results of lookups by timestamp (ListOffsets) against the records that the partition has at the end of the run.
 
 use crate::event::Phase;
-use crate::facts::Sends;
 use crate::history::History;
-use crate::log::{Era, Log, Lookup};
+use crate::partition_facts::{Era, Log, Lookup};
+use crate::sent_records::Sends;
 use crate::{Class, Options, Violation};
 
 /// The special timestamp with which a ListOffsets request looks up the record with the largest timestamp (KIP-734).

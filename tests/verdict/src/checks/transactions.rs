@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::Phase;
-use crate::facts::{Batch, Sends};
 use crate::history::History;
-use crate::log::{COMMITTED, Log};
+use crate::partition_facts::{COMMITTED, Log};
+use crate::sent_records::{Batch, Sends};
 use crate::transactions::{Outcome, Processed};
 use crate::{Class, Violation};
 

@@ -1,0 +1,124 @@
+//! A producer that takes almost no CPU time: it encodes one request and sends it repeatedly over one connection.
+
+use std::collections::VecDeque;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::time::Instant;
+
+use anyhow::{Result, ensure};
+use record::Compression;
+use wire::Records;
+use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+
+use super::cpu_meter::{Meter, Run};
+use super::record_values::batch_of;
+use super::setup_requests::connect;
+use super::workload::Workload;
+use crate::servers::measured_server::Target;
+
+/// The version of most produce requests: the oldest that Kafka 4 accepts, and the only one that the floor (the minimal server for
+/// comparisons) accepts.
+pub const OLDEST: i16 = 3;
+/// The first version of Produce requests in which brokers accept batches compressed with Zstandard (KIP-110). The floor, the
+/// minimal server for comparisons, accepts them in every version.
+const WITH_ZSTD: i16 = 7;
+/// Sends the records of the workload to a topic with one partition, and waits for all acknowledgements. Returns the figures of
+/// the run.
+pub fn run(server: &Target, topic: &str, workload: &Workload) -> Result<Run> {
+    let (run, last_offset) = send(server, topic, workload, 1)?;
+    let (records, sent) = (last_offset + workload.batch_records as i64, workload.records());
+    ensure!(records as u64 == sent, "{records} records are in the log of {sent}");
+    Ok(run)
+}
+
+/// Sends the records of the workload, one batch to each of `partitions` partitions in turn. Returns the figures of the run, and
+/// the base offset in the last acknowledgement.
+pub fn send(server: &Target, topic: &str, workload: &Workload, partitions: i32) -> Result<(Run, i64)> {
+    let batch = batch_of(workload);
+    let is_newer = workload.compression == Compression::Zstd && !server.is_floor();
+    let version = if is_newer { WITH_ZSTD } else { OLDEST };
+    let framed = |acks| request(topic, &batch, acks, version);
+    let (mut frame, mut last_frame) = (framed(workload.acks), framed(-1));
+    // The partition number precedes the length of the records.
+    let partition_at = frame.len() - batch.len() - 8;
+    let (requests, in_flight) = (workload.requests, if workload.acks == 0 { usize::MAX } else { workload.in_flight });
+    let mut socket = connect(server)?;
+    let mut acknowledgements = Acknowledgements::new(socket.try_clone()?, topic, version);
+    let (mut sent_at, mut latencies) = (VecDeque::new(), Vec::with_capacity(requests as usize));
+    let meter = Meter::begin(server)?;
+    for sent in 0..requests {
+        let is_last = sent + 1 == requests;
+        // Requests with acks=0 get no response. The last request asks for one, which shows that all records before it were
+        // appended.
+        let frame = if is_last { &mut last_frame } else { &mut frame };
+        frame[partition_at..partition_at + 4].copy_from_slice(&((sent % partitions as u64) as i32).to_be_bytes());
+        socket.write_all(frame)?;
+        if workload.acks != 0 || is_last {
+            sent_at.push_back(Instant::now());
+        }
+        let least = usize::from(sent_at.len() >= in_flight);
+        acknowledgements.take(if is_last { sent_at.len() } else { least }, |_| {
+            let begin = sent_at.pop_front();
+            latencies.extend(begin.map(|begin: Instant| begin.elapsed().as_nanos() as u64));
+        })?;
+    }
+    let run = meter.end(workload.records(), workload.bytes(), latencies)?;
+    Ok((run, acknowledgements.last_offset))
+}
+
+/// Returns an encoded produce request with one batch for partition 0 of `topic`.
+pub fn request(topic: &str, batch: &[u8], acks: i16, version: i16) -> Vec<u8> {
+    let data = PartitionProduceData { index: 0, records: Some(Records::Bytes(batch)) };
+    let topic = TopicProduceData { name: topic, topic_id: Default::default(), partition_data: vec![data].into() };
+    let request = ProduceRequest { transactional_id: None, acks, timeout_ms: 30_000, topic_data: vec![topic].into() };
+    let mut frame = Vec::new();
+    wire::encode_request(&mut frame, 1, Some("bench"), version, &request);
+    frame
+}
+
+/// Reads the broker's responses to produce requests (acknowledgements) from a connection. All have the same length, because each
+/// is for one partition of the same topic.
+pub struct Acknowledgements {
+    socket: TcpStream,
+    buffer: Vec<u8>,
+    filled: usize,
+    /// The length in bytes of one acknowledgement, the broker's response to a produce request. The field `error` has the position
+    /// of the error code in these bytes.
+    len: usize,
+    error: usize,
+    last_offset: i64,
+}
+
+impl Acknowledgements {
+    /// Creates a reader for the responses to produce requests with one partition of `topic`.
+    pub fn new(socket: TcpStream, topic: &str, version: i16) -> Acknowledgements {
+        // The error code follows the size, the correlation id, one topic with its name, and one partition with its number.
+        let error = 4 + 4 + 4 + 2 + topic.len() + 4 + 4;
+        // The rest consists of error code, offset, timestamp, log start offset (from version 5 on) and throttle time.
+        let len = error + 2 + 8 + 8 + if version >= 5 { 8 } else { 0 } + 4;
+        Acknowledgements { socket, buffer: vec![0; 1 << 16], filled: 0, len, error, last_offset: -1 }
+    }
+
+    /// Waits for at least `least` acknowledgements of produce requests, and calls `each` with the base offset in each of them.
+    /// Fails if the server has refused a batch.
+    pub fn take(&mut self, least: usize, mut each: impl FnMut(i64)) -> Result<()> {
+        let mut taken = 0;
+        while taken < least {
+            let read = self.socket.read(&mut self.buffer[self.filled..])?;
+            ensure!(read > 0, "the server closed the connection");
+            self.filled += read;
+            let whole = self.filled / self.len;
+            for response in self.buffer[..whole * self.len].chunks(self.len) {
+                let error = i16::from_be_bytes([response[self.error], response[self.error + 1]]);
+                ensure!(error == 0, "the server refused a batch with error {error}");
+                let offset = &response[self.error + 2..self.error + 10];
+                self.last_offset = i64::from_be_bytes(offset.try_into()?);
+                each(self.last_offset);
+            }
+            self.buffer.copy_within(whole * self.len..self.filled, 0);
+            self.filled -= whole * self.len;
+            taken += whole;
+        }
+        Ok(())
+    }
+}

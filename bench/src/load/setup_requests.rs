@@ -1,0 +1,79 @@
+//! Connects the load generator to a measured server, and creates and deletes its topics.
+
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest, ListOffsetsRequest};
+use rustix::net::{AddressFamily, SocketFlags, SocketType, socket_with, sockopt};
+use wire::messages::api_versions::ApiVersionsRequest;
+
+use crate::protocol_client::calls::topic_name;
+use crate::protocol_client::raw::{Connection, error_name};
+use crate::servers::broker_process::PATIENCE;
+use crate::servers::measured_server::Target;
+
+/// The maximum time to wait until the files of a deleted topic are removed.
+pub const REMOVAL: Duration = Duration::from_secs(5);
+
+/// Opens a connection to the server without delays (`TCP_NODELAY`) and without pacing (BBR), which would make the load generator
+/// the bottleneck.
+pub fn connect(server: &Target) -> Result<TcpStream> {
+    let address: SocketAddr = server.address.to_socket_addrs()?.next().context("the server has no address")?;
+    let family = if address.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
+    let socket = socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
+    sockopt::set_tcp_congestion(&socket, "reno")?;
+    sockopt::set_tcp_nodelay(&socket, true)?;
+    rustix::net::connect(&socket, &address)?;
+    let mut socket = TcpStream::from(socket);
+    // The floor accepts only version 0 of ApiVersions.
+    if !server.is_floor() {
+        call_api_versions(&mut socket)?;
+    }
+    Ok(socket)
+}
+
+/// Sends an ApiVersions request with the name of a common client library. Ottla decompresses batches from unknown clients, which
+/// would cost CPU time.
+pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
+    let request =
+        ApiVersionsRequest { client_software_name: "librdkafka".into(), client_software_version: "2.12.1".into() };
+    let mut frame = Vec::new();
+    wire::encode_request(&mut frame, 0, Some("bench"), 3, &request);
+    socket.write_all(&frame)?;
+    socket.flush()?;
+    let mut size = [0; 4];
+    socket.read_exact(&mut size)?;
+    let mut response = vec![0; u32::from_be_bytes(size) as usize];
+    Ok(socket.read_exact(&mut response)?)
+}
+
+/// Creates a topic with one partition and waits until it has a leader. Uses the oldest versions of the requests, because the
+/// floor (the minimal server for comparisons) accepts no others.
+pub fn create(server: &Target, topic: &str) -> Result<()> {
+    let mut connection = Connection::to(&server.address);
+    let creatable =
+        CreatableTopic::default().with_name(topic_name(topic)).with_num_partitions(1).with_replication_factor(1);
+    let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(30_000);
+    let created = error_name(connection.call(2, &request).topics[0].error_code);
+    ensure!(created == "None", "{topic} was not created: {created}");
+    let list = ListOffsetsPartition::default().with_timestamp(-1);
+    let list = ListOffsetsTopic::default().with_name(topic_name(topic)).with_partitions(vec![list]);
+    let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![list]);
+    let deadline = Instant::now() + PATIENCE;
+    while connection.call(1, &request).topics[0].partitions[0].error_code != 0 {
+        ensure!(Instant::now() < deadline, "{topic} has no leader");
+    }
+    Ok(())
+}
+
+/// Deletes a topic and checks that the response has no error.
+pub fn delete(server: &Target, topic: &str) -> Result<()> {
+    let request = DeleteTopicsRequest::default().with_topic_names(vec![topic_name(topic)]).with_timeout_ms(30_000);
+    let deleted = Connection::to(&server.address).call(1, &request).responses[0].error_code;
+    ensure!(deleted == 0, "{topic} was not deleted: {}", error_name(deleted));
+    Ok(())
+}

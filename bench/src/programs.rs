@@ -1,0 +1,20 @@
+//! The measurements, one module for each command of `ottla-bench`. README.md describes them.
+
+pub mod cluster;
+pub mod cold_reads;
+pub mod compaction;
+pub mod durable_writes;
+pub mod encryption;
+pub mod fetch_sessions;
+pub mod groups;
+pub mod idle_connections;
+pub mod idle_partitions;
+pub mod lookups;
+pub mod metadata;
+pub mod recovery;
+pub mod scale;
+pub mod security;
+pub mod soak;
+pub mod speed;
+pub mod transactions;
+pub mod unfinished_handshakes;

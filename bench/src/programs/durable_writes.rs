@@ -1,0 +1,148 @@
+//! The program `durable`: measures produce requests that are on disk when they are acknowledged, with the records per sync and
+//! the latency.
+
+mod sync_counter;
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail, ensure};
+use serde_json::{Value, json};
+
+use crate::load::multiplexed_connections::Clients;
+use crate::load::producer::{OLDEST, request};
+use crate::load::record_values::{batch, random};
+use crate::load::setup_requests::create;
+use crate::report::{Outputs, Report, rounded};
+use crate::servers::broker_process::{Broker, Setup, free_address};
+use crate::servers::measured_server::{Target, allow_descriptors};
+use sync_counter::Tracer;
+
+const VALUE_BYTES: usize = 100;
+const WARM: Duration = Duration::from_secs(1);
+const TRACED: Duration = Duration::from_secs(2);
+/// The name of the metric that counts Ottla's syncs of logs to the disk.
+const FLUSHES: &str = "ottla_log_flush_seconds_count";
+const COLUMNS: &[&str] = &[
+    "producers",
+    "server",
+    "records/s",
+    "p50 us",
+    "p99 us",
+    "p99.9 us",
+    "CPU us/record",
+    "syncs/record",
+    "records/sync",
+    "syncs/record traced",
+];
+
+/// The options of the program `durable`.
+pub struct Options {
+    /// The numbers of producers to measure, one after the other. Each producer has one request in flight.
+    pub producers: Vec<usize>,
+    /// The duration in seconds of the measurement of each number of producers.
+    pub seconds: u64,
+    /// The number of times that each number of producers is measured on each server.
+    pub rounds: usize,
+    /// The directory of an unpacked Apache Kafka, which is started and measured too; `None` to measure only Ottla.
+    pub kafka: Option<PathBuf>,
+}
+
+/// Measures produce requests that are on disk when they are acknowledged, with each number of producers on each server in turn,
+/// and returns the table. All producers write to the same partition.
+pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+    allow_descriptors()?;
+    let mut report = Report::new("durable", COLUMNS).plotted(&["producers"], "server", "records/s");
+    let brokers = start(setup, options.kafka.as_deref())?;
+    for round in 0..options.rounds {
+        for &producers in &options.producers {
+            for broker in &brokers {
+                let server = Target::of(broker)?;
+                let topic = format!("durable-{producers}-{round}");
+                create(&server, &topic)?;
+                report.row(measure(&server, &topic, producers, Duration::from_secs(options.seconds))?);
+            }
+            outputs.keep(&report)?;
+        }
+    }
+    Ok(report)
+}
+
+/// Starts Ottla and, if `kafka` is its directory, Apache Kafka. Both acknowledge a request when it is on disk: Ottla with group
+/// commit, Kafka with a sync for each append.
+fn start(setup: &Setup, kafka: Option<&Path>) -> Result<Vec<Broker>> {
+    let mut brokers = vec![Broker::start(setup, &["--durable", "--metrics", &free_address()?])?];
+    if let Some(dist) = kafka {
+        brokers.push(Broker::kafka(setup, dist, &["log.flush.interval.messages=1"])?);
+    }
+    Ok(brokers)
+}
+
+fn measure(server: &Target, topic: &str, producers: usize, time: Duration) -> Result<Vec<Value>> {
+    produce(server, topic, producers, WARM)?;
+    let (cpu_before, flushes_before) = (server.cpu_ns()?, server.metric(FLUSHES)?);
+    let begin = Instant::now();
+    let latencies = produce(server, topic, producers, time)?;
+    let per_second = latencies.len() as f64 / begin.elapsed().as_secs_f64();
+    let records = latencies.len().max(1) as f64;
+    let cpu_us = (server.cpu_ns()? - cpu_before) as f64 / 1e3 / records;
+    let flushes = flushes_before.zip(server.metric(FLUSHES)?).map(|(before, now)| now - before);
+    // The traced run is separate, because tracing slows the server down.
+    let tracer = Tracer::attach(server.pid);
+    let traced = produce(server, topic, producers, TRACED)?.len().max(1) as f64;
+    let traced = tracer.count()?.map(|syncs| syncs as f64 / traced);
+    let syncs = flushes.map(|flushes| flushes / records).or(traced);
+    let cell = |figure: Option<f64>| figure.map_or(Value::Null, rounded);
+    let percentile = |share: f64| {
+        let index = ((latencies.len() as f64 * share) as usize).min(latencies.len().saturating_sub(1));
+        cell(latencies.get(index).map(|&ns| ns as f64 / 1e3))
+    };
+    Ok(vec![
+        json!(producers),
+        json!(server.name),
+        rounded(per_second),
+        percentile(0.5),
+        percentile(0.99),
+        percentile(0.999),
+        rounded(cpu_us),
+        cell(syncs),
+        cell(syncs.filter(|&syncs| syncs > 0.0).map(|syncs| 1.0 / syncs)),
+        cell(traced),
+    ])
+}
+
+/// Sends records from `producers` connections for the given time. Each connection has one request with one record in flight.
+/// Returns the latencies of all acknowledgements in nanoseconds, sorted.
+fn produce(server: &Target, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
+    let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
+    // The error code follows the correlation id, one topic with its name, and one partition with its number.
+    let error_at = 4 + 4 + 2 + topic.len() + 4 + 4;
+    let mut clients = Clients::open(&server.address, producers)?;
+    let until = Instant::now() + time;
+    let mut sent_at = vec![Instant::now(); producers];
+    for (n, sent_at) in sent_at.iter_mut().enumerate() {
+        *sent_at = Instant::now();
+        clients.send(n, &frame)?;
+    }
+    let (mut in_flight, mut latencies) = (producers, Vec::new());
+    let patience = Duration::from_secs(60);
+    while in_flight > 0 {
+        let before = latencies.len();
+        clients.poll(patience, |n, response, out| {
+            let Some(error) = response.get(error_at..error_at + 2) else { bail!("the response is too short") };
+            ensure!(error == [0, 0], "the server refused a batch with error {error:?}");
+            let now = Instant::now();
+            latencies.push((now - sent_at[n]).as_nanos() as u64);
+            if now < until {
+                sent_at[n] = now;
+                out.extend_from_slice(&frame);
+            } else {
+                in_flight -= 1;
+            }
+            Ok(())
+        })?;
+        ensure!(latencies.len() > before, "no acknowledgement within {patience:?}");
+    }
+    latencies.sort_unstable();
+    Ok(latencies)
+}

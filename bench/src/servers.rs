@@ -1,0 +1,6 @@
+//! The measured servers: Ottla, Apache Kafka and the floor. These modules start them and read their CPU time and memory.
+
+pub mod apache_kafka;
+pub mod broker_process;
+pub mod floor;
+pub mod measured_server;

@@ -1,0 +1,272 @@
+//! Starts and stops the measured broker, and reads its memory and CPU time.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
+use rustix::process::{Pid, Signal, kill_process};
+use tempfile::TempDir;
+
+use super::apache_kafka;
+use crate::protocol_client::raw::Connection;
+
+/// The time after which a benchmark stops waiting for a broker and fails.
+pub const PATIENCE: Duration = Duration::from_secs(600);
+
+/// The binary to measure, and the directory for its data.
+pub struct Setup {
+    /// The path of the `ottla` binary to measure.
+    pub ottla: PathBuf,
+    /// The directory in which each broker gets its own data directory.
+    pub dir: PathBuf,
+}
+
+/// The program to start as a broker: Ottla or Apache Kafka.
+enum Launch {
+    /// The path of the `ottla` binary, and additional options of its command line.
+    Ottla(PathBuf, Vec<String>),
+    /// The directory of the unpacked Apache Kafka to start.
+    Kafka(PathBuf),
+}
+
+/// A broker that a benchmark starts. Its port stays the same after a restart. When the value is dropped, the process is killed
+/// and the data removed.
+pub struct Broker {
+    launch: Launch,
+    bootstrap: String,
+    /// The protocol and the address, `HOST:PORT`, of the listener beside the unencrypted one; `None` if there is no other.
+    second: Option<(&'static str, String)>,
+    process: Option<Child>,
+    home: TempDir,
+}
+
+impl Broker {
+    /// Starts Ottla with an empty data directory and waits until it is ready. `options` are additional options of its command
+    /// line.
+    pub fn start(setup: &Setup, options: &[&str]) -> Result<Broker> {
+        let options = options.iter().map(|&option| option.to_owned()).collect();
+        let mut broker = Broker::new(setup, Launch::Ottla(setup.ottla.clone(), options))?;
+        broker.restart()?;
+        Ok(broker)
+    }
+
+    /// Starts the Apache Kafka that is unpacked in `dist`, with an empty data directory, and waits until it is ready. `settings`
+    /// (`KEY=VALUE`) change its defaults.
+    pub fn kafka(setup: &Setup, dist: &Path, settings: &[&str]) -> Result<Broker> {
+        Ok(Broker::kafka_cluster(setup, dist, 1, settings)?.remove(0))
+    }
+
+    /// Starts `count` nodes of the Apache Kafka that is unpacked in `dist` as one cluster, each with an empty data directory, and
+    /// waits until all respond. Their ids count from 1. `settings` (`KEY=VALUE`) change the defaults.
+    pub fn kafka_cluster(setup: &Setup, dist: &Path, count: usize, settings: &[&str]) -> Result<Vec<Broker>> {
+        let controllers = (0..count).map(|_| free_address()).collect::<Result<Vec<_>>>()?;
+        let mut nodes = Vec::with_capacity(count);
+        for id in 1..=count {
+            let mut node = Broker::new(setup, Launch::Kafka(dist.to_owned()))?;
+            apache_kafka::format(dist, node.home.path(), &node.listeners(), id, &controllers, settings)?;
+            node.spawn()?;
+            nodes.push(node);
+        }
+        // No node gets ready before most of the controllers run.
+        nodes.iter_mut().try_for_each(Broker::wait_until_ready)?;
+        Ok(nodes)
+    }
+
+    /// Starts a broker with a listener for `protocol`, such as `SSL`, beside the unencrypted one, and waits until it is ready. The
+    /// broker is Ottla, or the Apache Kafka that is unpacked in `kafka`. `settings` (`KEY=VALUE`) are those that the protocol needs.
+    pub fn start_beside(
+        setup: &Setup,
+        kafka: Option<&Path>,
+        protocol: &'static str,
+        settings: &[&str],
+    ) -> Result<Broker> {
+        let launch = match kafka {
+            Some(dist) => Launch::Kafka(dist.to_owned()),
+            None => {
+                let options = settings.iter().flat_map(|setting| ["--set".to_owned(), (*setting).to_owned()]);
+                Launch::Ottla(setup.ottla.clone(), options.collect())
+            }
+        };
+        let mut broker = Broker::new(setup, launch)?;
+        broker.second = Some((protocol, free_address()?));
+        if let Some(dist) = kafka {
+            apache_kafka::format(dist, broker.home.path(), &broker.listeners(), 1, &[free_address()?], settings)?;
+        }
+        broker.restart()?;
+        Ok(broker)
+    }
+
+    /// Returns the value of the configuration key `listeners`, without the listener for Kafka's controller.
+    fn listeners(&self) -> String {
+        let second = self.second.iter().map(|(protocol, address)| format!(",{protocol}://{address}"));
+        format!("PLAINTEXT://{}{}", self.bootstrap, second.collect::<String>())
+    }
+
+    fn new(setup: &Setup, launch: Launch) -> Result<Broker> {
+        // Kafka runs in its own directory and needs absolute paths.
+        let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
+        Ok(Broker { launch, bootstrap: free_address()?, second: None, process: None, home })
+    }
+
+    /// Returns the broker's name for the tables, `ottla` or `kafka`.
+    pub fn name(&self) -> &'static str {
+        match self.launch {
+            Launch::Ottla(..) => "ottla",
+            Launch::Kafka(_) => "kafka",
+        }
+    }
+
+    /// Starts the broker's process with the existing data, without waiting until it is ready.
+    pub fn spawn(&mut self) -> Result<()> {
+        let stderr = File::create(self.home.path().join("stderr"))?;
+        let (mut command, stdout) = match &self.launch {
+            Launch::Ottla(binary, options) => {
+                let mut command = Command::new(binary);
+                command.args(["serve", "--data"]).arg(self.data()).args(options);
+                command.args(["--set", &format!("listeners={}", self.listeners())]);
+                (command, Stdio::piped())
+            }
+            Launch::Kafka(dist) => {
+                (apache_kafka::command(dist, self.home.path()), File::create(self.home.path().join("stdout"))?.into())
+            }
+        };
+        let program = command.get_program().to_owned();
+        let child = command.stdin(Stdio::null()).stdout(stdout).stderr(stderr).spawn();
+        self.process = Some(child.with_context(|| format!("{}: is it there?", program.display()))?);
+        Ok(())
+    }
+
+    /// Starts the broker's process with the existing data and waits until it is ready.
+    pub fn restart(&mut self) -> Result<()> {
+        self.spawn()?;
+        let stdout = self.process.as_mut().and_then(|child| child.stdout.take());
+        let Some(stdout) = stdout else { return self.wait_until_ready() };
+        let mut line = String::new();
+        BufReader::new(stdout).read_line(&mut line)?;
+        ensure!(line.contains("ready on "), "the broker did not get ready: {line}{}", self.output_of("stderr"));
+        Ok(())
+    }
+
+    /// Starts the process of the node `id` of a cluster with the existing data, and waits until the node is in service.
+    pub fn restart_in_cluster(&mut self, id: i32) -> Result<()> {
+        self.restart()?;
+        self.wait_until_listed(|node| node == id)
+    }
+
+    /// Waits until the broker returns itself in a Metadata response.
+    pub fn wait_until_ready(&mut self) -> Result<()> {
+        self.wait_until_listed(|_| true)
+    }
+
+    /// Waits until the broker returns a node whose id `is_expected` in a Metadata response.
+    fn wait_until_listed(&mut self, is_expected: impl Fn(i32) -> bool) -> Result<()> {
+        let deadline = Instant::now() + PATIENCE;
+        let request = MetadataRequest::default().with_topics(Some(Vec::new()));
+        loop {
+            let response = Connection::try_to(&self.bootstrap).ok().and_then(|mut to| to.try_call(12, &request));
+            let is_listed =
+                |response: MetadataResponse| response.brokers.iter().any(|node| is_expected(node.node_id.0));
+            if response.is_some_and(is_listed) {
+                return Ok(());
+            }
+            let ended = self.process.as_mut().context("the broker runs")?.try_wait()?;
+            let output = || format!("{}{}", self.output_of("stdout"), self.output_of("stderr"));
+            ensure!(ended.is_none() && Instant::now() < deadline, "the broker did not get ready: {}", output());
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+
+    fn output_of(&self, stream: &str) -> String {
+        fs::read_to_string(self.home.path().join(stream)).unwrap_or_default()
+    }
+
+    /// Kills the broker's process with SIGKILL, as `kill -9` does.
+    pub fn kill(&mut self) -> Result<()> {
+        if let Some(mut child) = self.process.take() {
+            child.kill()?;
+            child.wait()?;
+        }
+        Ok(())
+    }
+
+    /// Stops the broker's process cleanly, with a signal. Returns how long that took.
+    pub fn stop(&mut self) -> Result<Duration> {
+        let begin = Instant::now();
+        let mut child = self.process.take().context("the broker runs")?;
+        let signal = if matches!(self.launch, Launch::Kafka(_)) { Signal::TERM } else { Signal::INT };
+        kill_process(Pid::from_child(&child), signal)?;
+        let status = child.wait()?;
+        // A JVM returns the number of the signal even after a clean stop.
+        ensure!(status.success() || status.code() == Some(128 + 15), "the broker did not stop cleanly: {status}");
+        Ok(begin.elapsed())
+    }
+
+    /// Returns the address of the broker as `HOST:PORT`.
+    pub fn bootstrap(&self) -> &str {
+        &self.bootstrap
+    }
+
+    /// Returns the address, `HOST:PORT`, of the broker's listener beside the unencrypted one.
+    pub fn second_listener(&self) -> Result<&str> {
+        self.second.as_ref().map(|(_, address)| address.as_str()).context("the broker has only one listener")
+    }
+
+    /// Returns the address of the broker's Prometheus metrics as `HOST:PORT`; `None` if it serves none.
+    pub fn metrics(&self) -> Option<String> {
+        let Launch::Ottla(_, options) = &self.launch else { return None };
+        options.iter().skip_while(|option| *option != "--metrics").nth(1).cloned()
+    }
+
+    /// Returns the path of the broker's data directory.
+    pub fn data(&self) -> PathBuf {
+        self.home.path().join("data")
+    }
+
+    /// Returns the process id of the broker.
+    pub fn pid(&self) -> Result<u32> {
+        Ok(self.process.as_ref().context("the broker runs")?.id())
+    }
+
+    /// Returns the resident memory of the broker's process in bytes.
+    pub fn resident_bytes(&self) -> Result<u64> {
+        let status = fs::read_to_string(self.proc_file("status")?)?;
+        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("the status has no VmRSS")?;
+        Ok(line.trim().trim_end_matches(" kB").parse::<u64>()? * 1024)
+    }
+
+    /// Returns the number of file descriptors that the broker's process has open.
+    pub fn descriptors(&self) -> Result<u64> {
+        Ok(fs::read_dir(self.proc_file("fd")?)?.count() as u64)
+    }
+
+    /// Returns the CPU time that all running threads of the broker have used so far, in nanoseconds.
+    pub fn cpu_ns(&self) -> Result<u64> {
+        let mut sum = 0;
+        for task in fs::read_dir(self.proc_file("task")?)? {
+            let text = fs::read_to_string(task?.path().join("schedstat")).unwrap_or_default();
+            sum += text.split(' ').next().and_then(|first| first.parse::<u64>().ok()).unwrap_or(0);
+        }
+        Ok(sum)
+    }
+
+    fn proc_file(&self, file: &str) -> Result<PathBuf> {
+        Ok(Path::new("/proc").join(self.pid()?.to_string()).join(file))
+    }
+}
+
+impl Drop for Broker {
+    fn drop(&mut self) {
+        let _ = self.kill();
+    }
+}
+
+/// Returns a local address, `HOST:PORT`, whose port is free. Another process could take the port before it is used, which is
+/// unlikely on a machine that measures.
+pub fn free_address() -> Result<String> {
+    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
+}

@@ -1,0 +1,141 @@
+//! The records of compacted topics, and what a consumer of committed records makes of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use broker::simulated::Partition as Replica;
+use record::{Batch, Limits, Offset, ProducerId, TransactionMarker, TransactionResult};
+use storage::ReadOptions;
+
+use crate::network::packet::Keyed;
+
+/// The result of reading a partition from its start with `isolation.level=read_committed`.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Consumed {
+    last_stable: Offset,
+    values: BTreeMap<u8, u64>,
+    /// The keys that have a later record behind the last stable offset. A replica that restarts with a marker which is not
+    /// committed yet counts that transaction as ended, and may compact their older records away. The consumer gets the later
+    /// record when the marker is written again.
+    superseded: BTreeSet<u8>,
+}
+
+/// All committed records of a partition, also those that compactions have removed.
+#[derive(Debug, Default)]
+pub(crate) struct History(BTreeMap<Offset, Keyed>);
+
+impl History {
+    /// Compares the records between two offsets of a replica with the committed ones, which end at `end`. Adds those that are new.
+    pub(crate) fn compare(&mut self, replica: &Replica, from: Offset, to: Offset, end: Offset) -> Result<(), String> {
+        read(replica, from, to, |batch, _| {
+            for (offset, record) in records(batch).into_iter().filter(|(offset, _)| (from..to).contains(offset)) {
+                if offset >= end {
+                    self.0.insert(offset, record);
+                } else if self.0.get(&offset).is_some_and(|known| *known != record) {
+                    return Err(format!("another record than the committed one lies at offset {offset}"));
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Returns what a consumer must get from a replica whose high watermark is `end`.
+    pub(crate) fn consumed(&self, end: Offset) -> Consumed {
+        // Each producer has a single transaction.
+        let (mut results, mut last_stable, mut counted) = (BTreeMap::new(), end, Vec::new());
+        for (offset, record) in self.0.range(..end).rev() {
+            match *record {
+                Keyed::Marker(producer, result) => drop(results.insert(producer, result)),
+                Keyed::Value { key, value, transaction } => match transaction.map(|producer| results.get(&producer)) {
+                    None | Some(Some(TransactionResult::Commit)) => counted.push((*offset, key, value)),
+                    Some(Some(TransactionResult::Abort)) => {}
+                    Some(None) => last_stable = *offset,
+                },
+            }
+        }
+        let superseded = counted.iter().filter(|(offset, ..)| *offset >= last_stable).map(|(_, key, _)| *key).collect();
+        let mut consumed = Consumed { last_stable, values: BTreeMap::new(), superseded };
+        let stable = counted.into_iter().rev().filter(|(offset, ..)| *offset < last_stable);
+        stable.for_each(|(_, key, value)| consumed.apply(key, value));
+        consumed
+    }
+}
+
+impl Consumed {
+    /// Reads a replica as a consumer does: up to the last stable offset, and without the transactions that the broker calls aborted.
+    pub(crate) fn of(replica: &Replica) -> Result<Consumed, String> {
+        let last_stable = replica.last_stable().offset;
+        let (mut consumed, mut aborted) = (Consumed { last_stable, ..Consumed::default() }, BTreeSet::new());
+        read(replica, replica.log_start_offset(), last_stable, |batch, listed| {
+            aborted.extend(listed.iter().copied());
+            for (_, record) in records(batch) {
+                if let Keyed::Value { key, value, transaction } = record
+                    && !transaction.is_some_and(|producer| aborted.contains(&producer))
+                {
+                    consumed.apply(key, value);
+                }
+            }
+            Ok(())
+        })?;
+        Ok(consumed)
+    }
+
+    fn apply(&mut self, key: u8, value: Option<u64>) {
+        match value {
+            Some(value) => self.values.insert(key, value),
+            None => self.values.remove(&key),
+        };
+    }
+
+    /// Returns the first difference from what a consumer must get, in words; `None` if there is none.
+    pub(crate) fn difference(&self, right: &Consumed) -> Option<String> {
+        if self.last_stable != right.last_stable {
+            return Some(format!("the last stable offset is {}, not {}", self.last_stable, right.last_stable));
+        }
+        let mut keys = self.values.keys().chain(right.values.keys());
+        let is_compacted = |key: &u8| !self.values.contains_key(key) && right.superseded.contains(key);
+        let key = keys.find(|key| self.values.get(key) != right.values.get(key) && !is_compacted(key))?;
+        Some(format!("key {key} has the value {:?}, not {:?}", self.values.get(key), right.values.get(key)))
+    }
+}
+
+/// Calls `take` with each batch between two offsets of a replica, and with the producers that the response to a fetch would list as
+/// aborted.
+fn read(
+    replica: &Replica,
+    from: Offset,
+    to: Offset,
+    mut take: impl FnMut(&Batch<'_>, &[ProducerId]) -> Result<(), String>,
+) -> Result<(), String> {
+    let (reader, mut next) = (replica.reader(), from);
+    let text = |error: storage::ReadError| error.to_string();
+    while next < to {
+        let read = reader.read_committed(next, ReadOptions::up_to(reader.end())).map_err(text)?;
+        let Some((slice, aborted)) = read else { break };
+        let aborted: Vec<ProducerId> = aborted.iter().map(|transaction| transaction.producer_id).collect();
+        let mut bytes = Vec::new();
+        slice.read_into(&mut bytes).map_err(|error| error.to_string())?;
+        for batch in record::batches(&bytes).flatten() {
+            if batch.header().base_offset >= to {
+                return Ok(());
+            }
+            take(&batch, &aborted)?;
+            next = batch.header().next_offset();
+        }
+    }
+    Ok(())
+}
+
+fn records(batch: &Batch<'_>) -> Vec<(Offset, Keyed)> {
+    let header = batch.header();
+    if header.attributes.is_control() {
+        let marker = TransactionMarker::read(batch).map(|marker| Keyed::Marker(header.producer_id, marker.result));
+        return marker.map(|marker| (header.base_offset, marker)).into_iter().collect();
+    }
+    let (transaction, mut scratch) = (header.attributes.is_transactional().then_some(header.producer_id), Vec::new());
+    let records = batch.records(&Limits::default(), &mut scratch).expect("the simulator writes valid batches");
+    let keyed = |record: record::Record<'_>| {
+        let value = record.value.and_then(|value| value.try_into().ok()).map(u64::from_be_bytes);
+        Some((record.offset, Keyed::Value { key: *record.key?.first()?, value, transaction }))
+    };
+    records.flatten().filter_map(keyed).collect()
+}

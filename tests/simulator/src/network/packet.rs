@@ -1,0 +1,184 @@
+//! The messages that travel through the simulated network.
+
+use std::sync::Arc;
+
+use broker::simulated::{JoinRequest, LeaderAnswer, Membership, NodeState, PartitionKey};
+use controller::Refused;
+use metadata::{Intent, LogEnd};
+use observer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer};
+use quorum::Roster;
+use record::{Offset, ProducerId, TransactionResult, Uuid};
+use wire::messages::fetch::FetchRequest;
+
+/// The number of a machine, which is also the port of its address. The client has number 0.
+pub(crate) type Node = i32;
+
+/// The number of the client.
+pub(crate) const CLIENT: Node = 0;
+
+/// One message on the network.
+#[derive(Clone, Debug)]
+pub(crate) enum Packet {
+    /// A message between two members of the quorum.
+    Quorum(quorum::Message),
+    /// A request, with a number that its response repeats.
+    Request(u64, Request),
+    /// The response to the request with this number.
+    Response(u64, Response),
+}
+
+impl Packet {
+    /// Returns whether the message is about records, so that it doesn't concern the controllers.
+    pub(crate) fn is_data(&self) -> bool {
+        matches!(
+            self,
+            Packet::Request(_, Request::Produce(_) | Request::Replicate(_))
+                | Packet::Response(_, Response::Replicate(_))
+        )
+    }
+
+    /// Returns whether the message is a probe or a good answer to one, after which a process has nothing more to do.
+    pub(crate) fn is_routine(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Probe) | Packet::Response(_, Response::Probe(true)))
+    }
+
+    /// Returns whether the message asks a controller to register a broker.
+    pub(crate) fn is_registration(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::RegisterBroker(_)))))
+    }
+
+    /// Returns whether the message asks a controller to change in-sync sets.
+    pub(crate) fn is_alteration(&self) -> bool {
+        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::AlterPartitions(_)))))
+    }
+}
+
+/// A request to a node.
+#[derive(Clone, Debug)]
+pub(crate) enum Request {
+    Fetch(FetchPosition),
+    Controller(controller::Request),
+    Produce(NewRecord),
+    /// A fetch of a follower.
+    Replicate(FetchRequest<'static>),
+    /// The question for the state of a node. A running node sends its greeting with it.
+    State(Option<Greeting>),
+    Probe,
+    Join(JoinRequest),
+}
+
+/// A record that a client sends to the leader of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct NewRecord {
+    pub(crate) partition: PartitionKey,
+    pub(crate) content: RecordContent,
+}
+
+/// The content of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RecordContent {
+    /// A value without a key.
+    Plain(u64),
+    Keyed(Keyed),
+}
+
+/// A record of a compacted topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keyed {
+    /// The new value of a key, or its tombstone. `transaction` is the producer whose transaction has the record.
+    Value { key: u8, value: Option<u64>, transaction: Option<ProducerId> },
+    /// The end of a producer's transaction.
+    Marker(ProducerId, TransactionResult),
+}
+
+/// The response of a node.
+#[derive(Clone, Debug)]
+pub(crate) enum Response {
+    Fetch(Fetched),
+    Controller(Result<controller::Answer, Refused>),
+    /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
+    Produce(Option<Offset>),
+    /// The response of a leader to a follower.
+    Replicate(LeaderAnswer),
+    /// The state of a node, with its greeting if it has a cluster.
+    State(NodeState, Option<Greeting>),
+    /// The answer to a probe: `true` from a process, `false` if the machine refuses the connection.
+    Probe(bool),
+    Join(JoinAnswer),
+    /// The answer of a machine on which no process listens.
+    Refused,
+}
+
+/// The knowledge of a running node about the members of its cluster.
+#[derive(Clone, Debug)]
+pub(crate) struct Greeting {
+    pub(crate) cluster: Uuid,
+    pub(crate) roster: Box<Roster>,
+}
+
+/// The answer to a node that asks to join a cluster.
+#[derive(Clone, Debug)]
+pub(crate) enum JoinAnswer {
+    Taken(Membership),
+    /// The node may ask again. The text is the reason.
+    Later(String),
+    /// The node must end. The text is the reason.
+    Never(String),
+}
+
+/// The response to a fetch of the metadata log, with bytes of its own.
+#[derive(Clone, Debug)]
+pub(crate) struct Fetched {
+    pub(crate) error_code: i16,
+    pub(crate) leader: Leader,
+    pub(crate) content: Content,
+}
+
+/// The part of the metadata log in a response.
+#[derive(Clone, Debug)]
+pub(crate) enum Content {
+    Records { high_watermark: Offset, records: Vec<u8> },
+    Diverging(LogEnd),
+    Checkpoint(LogEnd),
+    Part { id: LogEnd, size: u64, position: u64, bytes: Vec<u8> },
+}
+
+impl Fetched {
+    /// Returns the response in the type of the observer.
+    pub(crate) fn answer(&self) -> Answer<'_> {
+        let (error_code, leader) = (self.error_code, self.leader.clone());
+        let mut fetched = FetchAnswer {
+            error_code,
+            leader: leader.clone(),
+            high_watermark: Offset(-1),
+            diverging_epoch: None,
+            snapshot_id: None,
+            records: &[],
+        };
+        match &self.content {
+            Content::Records { high_watermark, records } => {
+                (fetched.high_watermark, fetched.records) = (*high_watermark, records);
+            }
+            Content::Diverging(end) => fetched.diverging_epoch = Some(*end),
+            Content::Checkpoint(id) => fetched.snapshot_id = Some(*id),
+            Content::Part { id, size, position, bytes } => {
+                let (id, size, position) = (*id, *size, *position);
+                return Answer::Snapshot(SnapshotAnswer { error_code, leader, id, size, position, bytes });
+            }
+        }
+        Answer::Fetch(fetched)
+    }
+}
+
+/// Returns the address of a node.
+pub(crate) fn address(node: Node) -> Address {
+    Address { host: Arc::from("node"), port: port(node) }
+}
+
+/// Returns the port of a node.
+pub(crate) fn port(node: Node) -> u16 {
+    u16::try_from(node).expect("nodes have small numbers")
+}
+
+/// The messages that a node sends, each with its receiver.
+pub(crate) type Outbox = Vec<(Node, Packet)>;

@@ -1,0 +1,85 @@
+//! The thread `controller` of a node, as `control/decisions.rs` runs it: time passes, and each decision for a client takes a while.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use controller::{Controller, Effects, Now, Request, Ticket};
+use host::Rng;
+use metadata::Intent;
+use quorum::Message;
+
+use super::process_exit::Exit;
+use crate::network::packet::{Node, Outbox, Packet, Response};
+use crate::protocol_rules;
+use crate::protocol_rules::Rule;
+
+/// The time that the controller needs to validate the topics of one request.
+const VALIDATION: Duration = Duration::from_millis(40);
+
+/// The requests that a controller works on.
+#[derive(Default)]
+pub(crate) struct Controlling {
+    tickets: u64,
+    /// The senders of the requests, with the numbers of their requests.
+    asked: BTreeMap<Ticket, (Node, u64)>,
+    /// The requests that take [`VALIDATION`]. All others take no time.
+    costly: BTreeSet<Ticket>,
+    busy_until: Duration,
+}
+
+impl Controlling {
+    /// Passes a request to the controller. `call` is the sender with its number of the request.
+    pub(crate) fn request(&mut self, controller: &mut Controller, call: (Node, u64), request: Request) {
+        self.tickets += 1;
+        let ticket = Ticket(self.tickets);
+        if matches!(&request, Request::Change(Intent::CreateTopics(wanted)) if wanted.validate_only) {
+            self.costly.insert(ticket);
+        }
+        self.asked.insert(ticket, call);
+        controller.request(ticket, request);
+    }
+
+    /// Returns the number of waiting requests that take time.
+    pub(crate) fn backlog(&self) -> usize {
+        self.costly.len()
+    }
+
+    /// Lets the controller work unless it is busy, and sends its answers. Returns the other effects.
+    pub(crate) fn work(
+        &mut self,
+        controller: &mut Controller,
+        (now, rng): (Now, &Rng),
+        out: &mut Outbox,
+    ) -> Result<Effects, Exit> {
+        if now.monotonic < self.busy_until {
+            return Ok(Effects::default());
+        }
+        if self.costly.is_empty() || !protocol_rules::is_broken(Rule::TicksWaitForNoRequest) {
+            controller.quorum_mut().set_election_timeout(10 + rng.below(10) as usize);
+            controller.pass_time(now);
+        }
+        let seen = match protocol_rules::is_broken(Rule::SilentBrokersAreFenced) {
+            true => Now { monotonic: Duration::ZERO, ..now },
+            false => now,
+        };
+        let mut effects = controller.work_briefly(seen, if self.costly.is_empty() { usize::MAX } else { 1 })?;
+        for (ticket, answer) in effects.answers.drain(..) {
+            let (from, id) = self.asked.remove(&ticket).expect("each ticket is answered once");
+            if self.costly.remove(&ticket) {
+                self.busy_until = now.monotonic + VALIDATION;
+            }
+            out.push((from, Packet::Response(id, Response::Controller(answer))));
+        }
+        Ok(effects)
+    }
+}
+
+/// Tells the quorum whether the network took a message. A real connection reports this, too.
+pub(crate) fn report(controller: &mut Controller, message: &Message, is_sent: bool) {
+    let to = message.to().into();
+    if message.is_snapshot() {
+        controller.quorum_mut().report_snapshot(to, is_sent);
+    } else if !is_sent {
+        controller.quorum_mut().report_unreachable(to);
+    }
+}

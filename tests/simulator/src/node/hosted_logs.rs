@@ -1,0 +1,207 @@
+//! The logs of one broker: opened, created and set aside as the cluster metadata demand.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker::simulated::{Appended, PartitionKey, Replicas};
+use host::{Clock, Disk, SimClock};
+use metadata::{Image, Topic};
+use record::{
+    BatchBuilder, BrokerId, Compression, Limits, Offset, PartitionIndex, ProducerEpoch, Timestamp, TransactionMarker,
+    Uuid,
+};
+use storage::{LastStop, LeftoverKind, Log, LogDir, ReadOptions, TransactionEnd};
+
+use super::process_exit::Exit;
+use crate::invariants::metadata_history::Truth;
+use crate::invariants::watched_replica::Watched;
+use crate::network::packet::{Keyed, NewRecord, RecordContent};
+use crate::topic_settings::{MAX_LAG, topic_config};
+
+/// The open logs of a broker.
+pub(crate) struct Hosting {
+    pub(crate) id: BrokerId,
+    dir: Arc<LogDir>,
+    stop: LastStop,
+    pub(crate) replicas: Replicas,
+    clock: SimClock,
+    now: Duration,
+    /// The logs on the disk that are not open yet; `None` until the logs were compared with the cluster metadata.
+    closed: Option<BTreeSet<PartitionKey>>,
+    /// The number of open logs.
+    len: usize,
+    /// The open partitions with several replicas, and what the simulation has seen of them.
+    pub(crate) watched: BTreeMap<PartitionKey, Watched>,
+}
+
+impl Hosting {
+    pub(crate) fn open(id: BrokerId, disk: &Disk, dir: &str, now: Duration) -> Result<Hosting, Exit> {
+        disk.create_dir_all(Path::new(dir))?;
+        disk.sync_dir(Path::new("/"))?;
+        let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(dir)));
+        let stop = dir.last_use()?.stop;
+        let clock = SimClock::at(NOW.0);
+        clock.advance(now);
+        let replicas = Replicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
+        Ok(Hosting { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
+    }
+
+    /// Moves the clock of the replicas to `now`.
+    pub(crate) fn set_time(&mut self, now: Duration) {
+        self.clock.advance(now.saturating_sub(self.now));
+        self.now = self.now.max(now);
+    }
+
+    pub(crate) fn now(&self) -> Duration {
+        self.now
+    }
+
+    /// Returns the epoch of the last process if it closed all logs, otherwise -1.
+    pub(crate) fn previous_epoch(&self) -> i64 {
+        self.dir.last_broker_epoch()
+    }
+
+    /// Returns an error if the log directory has failed. A node with a single one ends then.
+    pub(crate) fn check(&self) -> Result<(), Exit> {
+        if self.dir.failed() { Err(Exit::Crashed("the log directory has failed".to_owned())) } else { Ok(()) }
+    }
+
+    /// Makes the open logs those that `image` gives this node.
+    pub(crate) fn follow(&mut self, image: &Arc<Image>, truth: &Truth) -> Result<(), Exit> {
+        let is_first = self.closed.is_none();
+        let mut closed = match self.closed.take() {
+            Some(closed) => closed,
+            None => self.judge(image, truth)?,
+        };
+        let (dir, stop) = (&self.dir, self.stop);
+        let open = |key: PartitionKey, topic: &str, config| -> Result<Log, Exit> {
+            let name = log_name(topic, key.1);
+            Ok(match closed.remove(&key) {
+                true => Log::open(dir, &name, config, stop)?,
+                false => Log::create(dir, &name, key.0, config)?,
+            })
+        };
+        let deleted = self.replicas.follow(image, topic_config, open)?;
+        if is_first {
+            self.dir.recovery_is_complete()?;
+        }
+        self.closed = Some(closed);
+        for ((topic, index), log) in deleted {
+            truth.check_unwanted(self.id, topic, index)?;
+            self.dir.disk().remove_dir_all(&log.mark_deleted()?)?;
+        }
+        self.watch(image);
+        Ok(())
+    }
+
+    /// Moves the logs of the partitions that this broker leads to another log directory.
+    pub(crate) fn move_logs(&mut self) {
+        self.replicas.move_logs(topic_config);
+        self.watch(&self.replicas.image().clone());
+    }
+
+    /// Makes the watched partitions those that are open and have several replicas.
+    fn watch(&mut self, image: &Image) {
+        let mut partitions = self.replicas.partitions();
+        self.len = partitions.len();
+        let of = |key: &PartitionKey| image.topic_by_id(key.0)?.partition(key.1);
+        partitions.retain(|key, _| of(key).is_some_and(|partition| partition.replicas.len() > 1));
+        self.watched
+            .retain(|key, watched| partitions.get(key).is_some_and(|open| Arc::ptr_eq(open, &watched.partition)));
+        for (key, partition) in partitions {
+            let topic = Arc::clone(&image.topic_by_id(key.0).expect("open partitions have topics").name);
+            let new = || Watched { topic, partition, compared: Offset(0), led_in: None };
+            self.watched.entry(key).or_insert_with(new);
+        }
+    }
+
+    /// Returns the logs on the disk that belong to partitions of this node, and sets the others aside.
+    fn judge(&mut self, image: &Image, truth: &Truth) -> Result<BTreeSet<PartitionKey>, Exit> {
+        self.dir.begin_session()?;
+        let mut closed = BTreeSet::new();
+        for name in self.dir.all_logs()? {
+            let id = self.dir.topic_id(&name)?.unwrap_or_default();
+            let index = name.rsplit_once('-').and_then(|(_, index)| index.parse().ok());
+            let index = PartitionIndex(index.expect("logs have the number of a partition"));
+            let is_wanted = |topic: &Arc<Topic>| {
+                let partition = topic.partition(index);
+                log_name(&topic.name, index) == name
+                    && partition.is_some_and(|partition| partition.replicas.contains(&self.id))
+            };
+            if image.topic_by_id(id).is_some_and(is_wanted) {
+                closed.insert((id, index));
+            } else if id != Uuid::ZERO {
+                truth.check_unwanted(self.id, id, index)?;
+                self.dir.set_all_aside(&[&name], LeftoverKind::Stray)?;
+            }
+        }
+        Ok(closed)
+    }
+
+    /// Appends a record. Returns `None` if the broker refuses it.
+    pub(crate) fn append(&self, record: NewRecord) -> Option<Appended> {
+        let (partition, now) =
+            (self.replicas.partition(record.partition)?, Timestamp(NOW.0 + self.now.as_millis() as i64));
+        let mut batch = BatchBuilder::new(Compression::None);
+        match record.content {
+            RecordContent::Plain(value) => batch.append(now, None, Some(&value.to_be_bytes()), &[]),
+            RecordContent::Keyed(Keyed::Value { key, value, transaction }) => {
+                if let Some(producer) = transaction {
+                    batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
+                }
+                batch.append(now, Some(&[key]), value.map(u64::to_be_bytes).as_ref().map(|value| &value[..]), &[])
+            }
+            RecordContent::Keyed(Keyed::Marker(producer_id, result)) => {
+                let marker = TransactionMarker { result, coordinator_epoch: 0 };
+                let end =
+                    TransactionEnd { producer_id, producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
+                return Appended::marker(partition, &end, now);
+            }
+        };
+        Appended::batch(partition, &batch.build(), now)
+    }
+
+    /// Returns the value of a record; `None` if the log doesn't have it.
+    pub(crate) fn value(&self, key: PartitionKey, offset: Offset) -> Option<u64> {
+        let reader = self.replicas.partition(key)?.reader();
+        let mut bytes = Vec::new();
+        reader.read(offset, ReadOptions::up_to(reader.end())).ok()??.read_into(&mut bytes).ok()?;
+        let mut scratch = Vec::new();
+        let batch = record::batches(&bytes).flatten().next()?;
+        let record =
+            batch.records(&Limits::default(), &mut scratch).ok()?.flatten().find(|record| record.offset == offset)?;
+        Some(u64::from_be_bytes(record.value?.try_into().ok()?))
+    }
+
+    /// Returns the number of open logs.
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Stores the checkpoints of the log directory, as the broker does every few seconds.
+    pub(crate) fn write_checkpoints(&self) -> Result<(), Exit> {
+        self.replicas.note_high_watermarks();
+        Ok(self.dir.write_checkpoints()?)
+    }
+
+    /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that has not opened its
+    /// logs yet doesn't know whether they are whole.
+    pub(crate) fn close(self, epoch: Option<i64>) -> Result<(), Exit> {
+        if self.closed.is_none() {
+            return Err(Exit::Stopped);
+        }
+        self.dir.set_broker_epoch(epoch.unwrap_or(-1));
+        let closed = self.dir.close_logs(self.replicas.close(), 1);
+        closed.into_iter().collect::<Result<Vec<()>, _>>()?;
+        Ok(self.dir.mark_clean_shutdown()?)
+    }
+}
+
+/// The time on the clocks of all replicas when the simulation begins.
+const NOW: Timestamp = Timestamp(1_000_000);
+
+fn log_name(topic: &str, index: PartitionIndex) -> String {
+    format!("{topic}-{index}")
+}

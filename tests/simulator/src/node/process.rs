@@ -1,0 +1,377 @@
+//! The process of one node: a broker, and beside it a controller or an observer of the controllers.
+
+use std::path::Path;
+use std::time::Duration;
+
+use broker::simulated::StartedNode;
+use controller::{Answer, Controller, Now, Options, Request as ControllerRequest, UpkeepOptions};
+use host::{Disk, Rng, SimDisk};
+use metadata::decide::ReplicaDefaults;
+use metadata::{Intent, Refusal};
+use observer::{Answer as Fetched, FetchPosition, Observer, Timing};
+use quorum::{Change, MemberId, Message, Quorum, Replica, Start};
+use record::{BrokerId, Offset, Uuid};
+
+use super::broker::Broker;
+use super::controller_thread;
+use super::controller_thread::Controlling;
+use super::hosted_logs::Hosting;
+use super::liveness_probes::Probes;
+use super::metadata_fetch;
+use super::preformed_cluster;
+use super::process_exit::Exit;
+use super::quorum_membership::{Member, Membership, address_of};
+use super::request_ids::Calls;
+use super::roster_exchange::Introducer;
+use crate::invariants::metadata_history::Truth;
+use crate::invariants::violation::Violation;
+use crate::network::packet::{Node, Outbox, Packet, Request, Response, address};
+use crate::protocol_rules;
+use crate::protocol_rules::Rule;
+use crate::topic_settings::MIN_IN_SYNC;
+
+/// The time for which a fetch without news waits at the controller.
+const LONG_POLL: Duration = Duration::from_millis(500);
+/// The time after which a fetch without a response counts as lost.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// The time between two requests to become a member of the quorum.
+const JOIN_INTERVAL: Duration = Duration::from_millis(400);
+/// The time between two searches for partitions whose leader isn't the preferred one.
+const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A running node.
+pub(crate) struct Process {
+    node: Node,
+    pub(crate) controller: Option<Controller>,
+    observer: Option<Follower>,
+    pub(crate) broker: Broker,
+    /// The part of the node in founding and joining; `None` in a cluster that was founded before the simulation.
+    membership: Option<Membership>,
+    introducer: Option<Introducer>,
+    pub(crate) controlling: Controlling,
+    probes: Probes,
+    calls: Calls,
+    parked: Vec<Parked>,
+    /// The end of the readable log that was compared with the others.
+    compared: Offset,
+    /// The time at which the node asks again to become a member of the quorum, if it isn't one.
+    joins_at: Duration,
+    /// The number of these requests so far. They go to the two other controllers in turn.
+    joins: Node,
+}
+
+/// The observer of a node without a controller, with the number and the time of its request in flight.
+struct Follower {
+    observer: Observer,
+    call: Option<(u64, Duration)>,
+}
+
+/// A fetch that waits for news.
+struct Parked {
+    from: Node,
+    id: u64,
+    position: FetchPosition,
+    until: Duration,
+}
+
+impl Process {
+    /// Starts the process of a node in a cluster that was founded before the simulation. `boot` is the number of its start.
+    pub(crate) fn founded(node: Node, cluster: Uuid, disk: &SimDisk, boot: u64, now: Now) -> Result<Process, Exit> {
+        let disk = Disk::sim(disk.clone());
+        let is_controller = preformed_cluster::CONTROLLERS.contains(&node);
+        let controller = if is_controller { Some(open_controller(node, &disk, boot, now)?) } else { None };
+        let observer = (!is_controller)
+            .then(|| Follower { observer: Observer::new(cluster, vec![address(1), address(2)]), call: None });
+        let hosting = Hosting::open(BrokerId(node), &disk, preformed_cluster::LOGS, now.monotonic)?;
+        let broker = Broker::new(
+            preformed_cluster::registration(node, cluster, boot),
+            Timing::default(),
+            hosting,
+            now.monotonic,
+        );
+        Ok(Process { observer, ..Process::new(node, controller, broker, boot, now) })
+    }
+
+    /// Continues the process of a node that has founded or found its cluster.
+    pub(crate) fn started(
+        node: Node,
+        parts: StartedNode,
+        disk: &SimDisk,
+        boot: u64,
+        now: Now,
+    ) -> Result<Process, Exit> {
+        let StartedNode { controller, registration, timing, origin } = parts;
+        let hosting = Hosting::open(registration.id, &Disk::sim(disk.clone()), preformed_cluster::DATA, now.monotonic)?;
+        let membership = Some(Membership::new(registration.cluster_id));
+        let introducer = Some(Introducer::new(registration.cluster_id, origin));
+        let broker = Broker::new(registration, timing, hosting, now.monotonic);
+        Ok(Process { membership, introducer, ..Process::new(node, Some(controller), broker, boot, now) })
+    }
+
+    fn new(node: Node, controller: Option<Controller>, mut broker: Broker, boot: u64, now: Now) -> Process {
+        if let Some(controller) = &controller {
+            broker.apply(controller.quorum().image());
+        }
+        Process {
+            node,
+            controller,
+            observer: None,
+            membership: None,
+            broker,
+            calls: Calls::of_process(boot),
+            introducer: None,
+            controlling: Controlling::default(),
+            probes: Probes::default(),
+            parked: Vec::new(),
+            compared: Offset(0),
+            joins_at: now.monotonic,
+            joins: 0,
+        }
+    }
+
+    /// Returns the state of the node in words.
+    pub(crate) fn describe(&self, now: Duration) -> String {
+        let fenced = if self.broker.life.fenced_from() <= now { "fenced" } else { "serving" };
+        let broker =
+            format!("broker {}, {fenced}, metadata up to {}", self.broker.id(), self.broker.image.end().offset);
+        let Some(controller) = &self.controller else { return broker };
+        let status = controller.quorum().status();
+        let members = |members: &[Replica]| {
+            let name = |Replica { member, .. }: &Replica| {
+                format!("{}/{}@{}", member.node, member.directory.0[0], address_of(member))
+            };
+            members.iter().map(name).collect::<Vec<_>>().join(" ")
+        };
+        let (voters, learners) = (members(&status.voters), members(&status.learners));
+        let leader = status.leader.unwrap_or(BrokerId::NONE);
+        format!("{broker}, epoch {} led by {leader}, voters {voters}, learners {learners}", status.epoch)
+    }
+
+    /// Tells the quorum whether the network took a message.
+    pub(crate) fn report(&mut self, message: &Message, is_sent: bool) {
+        self.controller.iter_mut().for_each(|controller| controller_thread::report(controller, message, is_sent));
+    }
+
+    /// Takes a message from the network.
+    pub(crate) fn receive(
+        &mut self,
+        from: Node,
+        packet: Packet,
+        now: Now,
+        truth: &mut Truth,
+        out: &mut Outbox,
+    ) -> Result<(), Exit> {
+        self.broker.hosting.set_time(now.monotonic);
+        if let (Packet::Response(id, response), Some(membership)) = (&packet, &mut self.membership)
+            && membership.receive(*id, response, out)
+        {
+            return Ok(());
+        }
+        match packet {
+            Packet::Request(id, Request::Join(request)) => {
+                self.as_member(now.monotonic, out, |membership, own| membership.serve((from, id), request, own));
+            }
+            Packet::Request(id, Request::Probe) => out.push((from, Packet::Response(id, Response::Probe(true)))),
+            Packet::Request(id, Request::Fetch(position)) => {
+                self.parked.push(Parked { from, id, position, until: now.monotonic + LONG_POLL });
+            }
+            Packet::Request(id, Request::Controller(request)) => self.decide(from, id, request, out),
+            Packet::Request(id, Request::Produce(record)) => self.broker.append((from, id), record, out),
+            Packet::Request(id, Request::Replicate(request)) => self.broker.serve((from, id), &request, out),
+            Packet::Response(id, Response::Replicate(answer)) => self.broker.fetched(id, &answer),
+            Packet::Response(id, Response::Controller(response)) => self.broker.receive(id, &response, now.monotonic),
+            Packet::Response(id, Response::Fetch(fetched)) => {
+                let is_expected = |call: &mut (u64, Duration)| call.0 == id;
+                if self.observer.as_mut().is_some_and(|observer| observer.call.take_if(is_expected).is_some()) {
+                    self.observed(&fetched.answer(), now.monotonic, truth)?;
+                }
+            }
+            packet => self.receive_as_member(from, packet, now, out)?,
+        }
+        Ok(())
+    }
+
+    /// Takes a message between the members of the quorum.
+    fn receive_as_member(&mut self, from: Node, packet: Packet, now: Now, out: &mut Outbox) -> Result<(), Exit> {
+        let Some(controller) = &mut self.controller else { return Ok(()) };
+        match (packet, &mut self.introducer) {
+            (Packet::Quorum(_), Some(introducer)) if !introducer.admits(from, out) => {}
+            (Packet::Quorum(message), _) => {
+                // A message for an earlier member is refused.
+                let _ = Message::decode(&message.encode()).map(|message| controller.receive(message, now));
+            }
+            (Packet::Response(_, Response::Probe(runs)), _) => self.probes.answered(controller, from, runs, now),
+            (Packet::Request(id, Request::State(greeting)), Some(introducer)) => {
+                introducer.serve(controller, (from, id), greeting, out)?;
+            }
+            (Packet::Response(_, Response::State(_, greeting)), Some(introducer)) => {
+                introducer.answered(controller, from, greeting, out)?;
+            }
+            (Packet::Response(_, Response::Refused), Some(introducer)) => {
+                introducer.answered(controller, from, None, out)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn as_member(&mut self, now: Duration, out: &mut Outbox, work: impl FnOnce(&mut Membership, &mut Member<'_>)) {
+        let active = self.active();
+        if let (Some(membership), Some(controller)) = (&mut self.membership, &self.controller) {
+            work(membership, &mut Member { controller, active, now, calls: &mut self.calls, out });
+        }
+    }
+
+    fn decide(&mut self, from: Node, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
+        let Some(controller) = &mut self.controller else { return };
+        if let ControllerRequest::Change(Intent::RegisterBroker(broker)) = &mut request
+            && broker.id == self.broker.id()
+        {
+            if from != self.node {
+                let refusal = Refusal::DuplicateBrokerRegistration(broker.id);
+                return out.push((from, Packet::Response(id, Response::Controller(Err(refusal.into())))));
+            }
+            // The lock on the data directory proves it.
+            broker.previous_is_gone = true;
+        }
+        if let ControllerRequest::Change(intent) = &request
+            && protocol_rules::is_broken(Rule::AnswersFollowTheCommit)
+            && controller.is_active()
+            && let Ok(decision) = metadata::decide(&controller.quorum().image(), &Default::default(), intent)
+        {
+            out.push((from, Packet::Response(id, Response::Controller(Ok(Answer::Change(decision.reply))))));
+        }
+        self.controlling.request(controller, (from, id), request);
+    }
+
+    /// Does everything that is due, and collects the messages to send.
+    pub(crate) fn work(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+        self.broker.hosting.set_time(now.monotonic);
+        self.control(now, rng, truth, out)?;
+        match self.membership {
+            Some(_) => self.as_member(now.monotonic, out, Membership::announce),
+            None => self.join(now.monotonic, out),
+        }
+        self.serve(now.monotonic, out);
+        self.observe(now.monotonic, truth, out)?;
+        let active = self.active();
+        self.broker.work(now.monotonic, active, &mut self.calls, truth, out)?;
+        self.replicate(out)
+    }
+
+    /// Does everything that is due after a message about records.
+    pub(crate) fn replicate(&mut self, out: &mut Outbox) -> Result<(), Exit> {
+        let active = self.active();
+        self.broker.replicate(active, &mut self.calls, out)
+    }
+
+    /// Returns the address of the active controller, as far as the node knows.
+    fn active(&self) -> Option<Node> {
+        match (&self.controller, &self.observer) {
+            (Some(controller), _) if controller.is_active() => Some(self.node),
+            (Some(controller), _) => {
+                let quorum = controller.quorum();
+                quorum.endpoints_of(quorum.leader()?).first().map(|endpoint| Node::from(endpoint.port))
+            }
+            (_, Some(follower)) => follower.observer.controller().map(|(id, _)| id.0),
+            _ => None,
+        }
+    }
+
+    fn control(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+        let Some(controller) = &mut self.controller else { return Ok(()) };
+        self.probes.work(controller, now, &mut self.calls, out);
+        if let Some(introducer) = &mut self.introducer {
+            introducer.work(controller, now.monotonic, &mut self.calls, out);
+        }
+        let effects = self.controlling.work(controller, (now, rng), out)?;
+        truth.check_active(self.node, controller)?;
+        for message in effects.messages {
+            match &mut self.introducer {
+                Some(introducer) => introducer.send(controller, message, &mut self.calls, out),
+                None => out.push((address_of(message.to()), Packet::Quorum(message))),
+            }
+        }
+        if let Some(image) = effects.image {
+            truth.check_image(self.node, &image)?;
+            self.compared = truth.check_log(self.node, controller, self.compared)?;
+            self.broker.apply(image);
+        }
+        Ok(())
+    }
+
+    /// Asks to become a member of the quorum, if the node has lost its copy of the metadata. The controllers then let it vote in place
+    /// of the member that it was.
+    fn join(&mut self, now: Duration, out: &mut Outbox) {
+        let Some(controller) = self.controller.as_ref().filter(|_| now >= self.joins_at) else { return };
+        let (own, status) = (controller.quorum().member(), controller.quorum().status());
+        let mut members = status.voters.iter().chain(&status.learners);
+        if !members.any(|replica| MemberId::from(&replica.member) == MemberId::from(&own)) {
+            let id = self.calls.next();
+            self.joins += 1;
+            let other = (self.node + self.joins % 2) % 3 + 1;
+            out.push((
+                other,
+                Packet::Request(id, Request::Controller(ControllerRequest::Members(Change::AddLearner(own)))),
+            ));
+        }
+        self.joins_at = now + JOIN_INTERVAL;
+    }
+
+    /// Answers the fetches that have waited long enough, or for which there is news.
+    fn serve(&mut self, now: Duration, out: &mut Outbox) {
+        let Some(controller) = &self.controller else { return };
+        self.parked.retain(|parked| {
+            let (fetched, is_news) = metadata_fetch::fetch(controller, &parked.position);
+            let is_answered = is_news || now >= parked.until;
+            if is_answered {
+                out.push((parked.from, Packet::Response(parked.id, Response::Fetch(fetched))));
+            }
+            !is_answered
+        });
+    }
+
+    /// Sends the observer's next request, if none is in flight.
+    fn observe(&mut self, now: Duration, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+        let Some(follower) = &mut self.observer else { return Ok(()) };
+        if follower.call.take_if(|(_, sent_at)| now >= *sent_at + PATIENCE).is_some() {
+            self.observed(&Fetched::Nothing, now, truth)?;
+        }
+        let Some(follower) = &mut self.observer else { return Ok(()) };
+        let position = follower.observer.next_request();
+        if follower.call.is_none() && now >= position.not_before {
+            let id = self.calls.next();
+            follower.call = Some((id, now));
+            out.push((Node::from(position.controller.port), Packet::Request(id, Request::Fetch(position))));
+        }
+        Ok(())
+    }
+
+    fn observed(&mut self, answer: &Fetched<'_>, now: Duration, truth: &mut Truth) -> Result<(), Exit> {
+        let Some(follower) = &mut self.observer else { return Ok(()) };
+        let progress = follower.observer.receive(answer, now);
+        let progress = progress.map_err(|fatal| Violation(format!("node {} ends itself: {fatal}", self.node)))?;
+        if let Some(image) = progress.image {
+            truth.check_image(self.node, &image)?;
+            self.broker.apply(image);
+        }
+        Ok(())
+    }
+}
+
+fn open_controller(node: Node, disk: &Disk, boot: u64, now: Now) -> Result<Controller, Exit> {
+    let options = quorum::Options { compact_after_bytes: 6_000, start: Start::Join, ..founding::options(node) };
+    // A node needs a new directory id only after it has lost the directory.
+    let new_id = || match protocol_rules::is_broken(Rule::ALostDirectoryMakesANewMember) {
+        true => preformed_cluster::directory(node),
+        false => Uuid([200 + boot as u8; 16]),
+    };
+    disk.create_dir_all(Path::new(preformed_cluster::DATA))?;
+    disk.sync_dir(Path::new("/"))?;
+    let quorum = Quorum::open(disk, &Path::new(preformed_cluster::DATA).join("cluster-metadata"), &options, new_id)?;
+    let replicas = ReplicaDefaults { node: BrokerId(node), min_insync_replicas: MIN_IN_SYNC, ..Default::default() };
+    let upkeep = UpkeepOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
+    let options = Options { session_timeout: Duration::from_secs(9), replicas, upkeep };
+    Ok(Controller::open(disk, Path::new(preformed_cluster::DATA), quorum, BrokerId(node), &options, now)?)
+}
