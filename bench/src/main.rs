@@ -24,9 +24,9 @@ use programs::{
     idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions, unfinished_handshakes,
 };
 use protocol_client::{batch, raw};
-use report::Outputs;
-use report::run_conditions::Conditions;
-use servers::broker_process::Setup;
+use report::ReportOutputs;
+use report::run_conditions::RunConditions;
+use servers::broker_process::{self as harness, Setup};
 use servers::floor;
 use servers::measured_server;
 
@@ -110,7 +110,7 @@ enum Program {
         count: usize,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<measured_server::Beside>,
+        beside: Vec<measured_server::ExternalBroker>,
     },
     /// Measures Metadata requests with many partitions.
     Metadata {
@@ -131,13 +131,13 @@ enum Program {
         rounds: usize,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<measured_server::Beside>,
+        beside: Vec<measured_server::ExternalBroker>,
     },
     /// Measures the CPU time and memory of heartbeats, groups, members and offsets.
     GroupCosts {
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<measured_server::Beside>,
+        beside: Vec<measured_server::ExternalBroker>,
     },
     /// Measures the speed and CPU time of writing and reading, compared with the floor.
     Speed {
@@ -149,7 +149,7 @@ enum Program {
         only: Vec<String>,
         /// The CPU cores on which the load generator and the servers run.
         #[arg(long, value_enum, default_value = "split")]
-        placement: speed::Placement,
+        placement: speed::CpuPlacement,
         /// Reduces the number of records to a tenth, for a quick look at the figures.
         #[arg(long)]
         quick: bool,
@@ -158,7 +158,7 @@ enum Program {
         with_kafka: Option<PathBuf>,
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
-        beside: Vec<measured_server::Beside>,
+        beside: Vec<measured_server::ExternalBroker>,
     },
     /// Measures the cost of many connections, partitions and consumers, and of large logs.
     Scale {
@@ -219,7 +219,7 @@ enum Program {
         #[arg(long, value_name = "DIST")]
         with_kafka: Option<PathBuf>,
     },
-    /// Measures the CPU time of logins, access rules and quotas.
+    /// Measures the CPU time of logins, ACLs and quotas.
     Security {
         /// The number of runs of each case on each server. With more than two, the first one only warms the servers up.
         #[arg(long, default_value_t = 5)]
@@ -273,7 +273,7 @@ enum Program {
         #[arg(long, default_value_t = 60)]
         minutes: u64,
     },
-    /// Runs the floor, the minimal server for comparisons.
+    /// Runs the floor.
     Floor {
         /// The address to listen on, as HOST:PORT.
         #[arg(long)]
@@ -295,7 +295,7 @@ fn main() -> Result<()> {
     if let Program::Floor { listen, file } = &program {
         return floor::run(listen, file);
     }
-    let outputs = Outputs { as_json: json, save, plot, conditions: Conditions::observe() };
+    let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
     let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir };
     let report = match program {
         Program::Lookups { sizes, count } => lookups::run(&setup, &sizes, count)?,

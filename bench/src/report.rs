@@ -9,21 +9,20 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Map, Value, json};
 
-use crate::report::bar_chart;
-use crate::report::run_conditions::Conditions;
+use crate::report::run_conditions::RunConditions;
 
 /// The results of a benchmark: a table with named columns, which can also be drawn as a chart.
 pub struct Report {
     name: &'static str,
     columns: &'static [&'static str],
     rows: Vec<Vec<Value>>,
-    plot: Option<Plot>,
+    plot: Option<ChartColumns>,
 }
 
 /// The names of the columns from which a report's chart is drawn: those that decide which bars are compared (`group`), the one
 /// with the bars' names, and the one with their values.
 #[derive(Clone, Copy)]
-struct Plot {
+struct ChartColumns {
     group: &'static [&'static str],
     bar: &'static str,
     figure: &'static str,
@@ -38,7 +37,7 @@ impl Report {
     /// Adds a chart of the values in the column `figure`. Each row becomes a bar with the name in column `bar`; rows with equal
     /// cells in the columns `group` are compared.
     pub fn plotted(self, group: &'static [&'static str], bar: &'static str, figure: &'static str) -> Report {
-        Report { plot: Some(Plot { group, bar, figure }), ..self }
+        Report { plot: Some(ChartColumns { group, bar, figure }), ..self }
     }
 
     /// Adds a row with one cell for each column to the table, and prints the row to stderr.
@@ -52,7 +51,7 @@ impl Report {
         self.rows.push(cells);
     }
 
-    fn json(&self, conditions: &Conditions) -> Value {
+    fn json(&self, conditions: &RunConditions) -> Value {
         let row = |cells: &Vec<Value>| {
             let pairs = self.columns.iter().map(|&column| column.to_owned()).zip(cells.iter().cloned());
             Value::Object(pairs.collect::<Map<_, _>>())
@@ -64,7 +63,7 @@ impl Report {
         Value::Object(whole)
     }
 
-    fn table(&self, conditions: &Conditions) {
+    fn table(&self, conditions: &RunConditions) {
         println!("{} {}", self.name, conditions.line());
         let header: Vec<String> = self.columns.iter().map(|&column| column.to_owned()).collect();
         let rows: Vec<Vec<String>> = self.rows.iter().map(|cells| cells.iter().map(text).collect()).collect();
@@ -89,7 +88,7 @@ impl Report {
 }
 
 /// The places where the results of a benchmark are written, and the conditions that are written with them.
-pub struct Outputs {
+pub struct ReportOutputs {
     /// Prints the results as one line of JSON instead of a table.
     pub as_json: bool,
     /// The file to which the results are also written as JSON; `None` for no file.
@@ -97,10 +96,10 @@ pub struct Outputs {
     /// The file to which a chart of the results is written, as SVG; `None` for no chart.
     pub plot: Option<PathBuf>,
     /// The conditions of the measurement (commit, machine, other load), which are reported with the figures.
-    pub conditions: Conditions,
+    pub conditions: RunConditions,
 }
 
-impl Outputs {
+impl ReportOutputs {
     /// Writes the results so far to the JSON file and the chart that the user has requested. Programs call this function after
     /// each case, so that an interrupted program leaves its results.
     pub fn keep(&self, report: &Report) -> Result<()> {

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::thread::park_timeout;
 use std::time::Duration;
 
-use verdict::{Class, Damage, Kind, Options, judge};
+use verdict::{Damage, Kind, Options, ViolationClass, judge};
 
 use crate::broker_process::Node;
 use crate::campaign::{Random, cycles, expect_valid, ledgers, seed};
@@ -23,14 +23,14 @@ const LOAD_MS: u64 = 300;
 const SHAPE: Shape = Shape { value_bytes_max: 2 << 10, ..Shape::FEW };
 /// The violations that the verdict may report after a bit has flipped in the base offset, length or leader epoch of a batch. No
 /// checksum covers these fields, so the broker cannot notice the damage.
-const VIOLATIONS_OF_UNPROTECTED_FIELDS: &[Class] = &[
-    Class::InconsistentOffsets,
-    Class::Duplicate,
-    Class::LostWrite,
-    Class::UnstableRead,
-    Class::Gap,
-    Class::SendReordered,
-    Class::RealTime,
+const VIOLATIONS_OF_UNPROTECTED_FIELDS: &[ViolationClass] = &[
+    ViolationClass::InconsistentOffsets,
+    ViolationClass::Duplicate,
+    ViolationClass::LostWrite,
+    ViolationClass::UnstableRead,
+    ViolationClass::Gap,
+    ViolationClass::SendReordered,
+    ViolationClass::RealTime,
 ];
 
 #[test]

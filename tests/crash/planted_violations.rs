@@ -5,7 +5,7 @@ use std::path::Path;
 use std::thread::park_timeout;
 use std::time::Duration;
 
-use verdict::{Class, Entry, Event, Kind, Ledger, Options, Phase, judge};
+use verdict::{Entry, Event, Kind, Ledger, Options, Phase, ViolationClass, judge};
 
 use crate::broker_process::Node;
 use crate::campaign::{expect_valid, ledgers, seed};
@@ -17,20 +17,20 @@ type History = Vec<Vec<(Event, Vec<Entry>)>>;
 
 /// A fault that a broker could have, which a test plants into recorded requests and responses: its name, the class of violation
 /// that the verdict must report, and the function that changes the records.
-type Bug = (&'static str, Class, fn(&mut History));
+type Bug = (&'static str, ViolationClass, fn(&mut History));
 
 const BUGS: &[Bug] = &[
-    ("lost the tail of a partition", Class::LostWrite, |history| {
+    ("lost the tail of a partition", ViolationClass::LostWrite, |history| {
         let last = finals(history).last().expect("something was read");
         last.1.truncate(last.1.len() - 1);
         (last.0.count, last.0.aux) = (last.0.count - 1, last.0.aux - 1);
     }),
-    ("lost a record in the middle", Class::Gap, |history| {
+    ("lost a record in the middle", ViolationClass::Gap, |history| {
         let read = finals(history).next().expect("something was read");
         read.1.remove(read.1.len() / 2);
         read.0.count -= 1;
     }),
-    ("swapped two records", Class::InconsistentOffsets, |history| {
+    ("swapped two records", ViolationClass::InconsistentOffsets, |history| {
         let read = finals(history).next().expect("something was read");
         let (value, middle) = (read.1[0].value, read.1.len() / 2);
         read.1[0].value = read.1[middle].value;
@@ -40,41 +40,43 @@ const BUGS: &[Bug] = &[
             (other.checksum, other.identity, other.timestamp);
         read.1[middle] = Entry { offset: other.offset, value: other.value, ..one };
     }),
-    ("appended a batch twice", Class::Duplicate, |history| {
+    ("appended a batch twice", ViolationClass::Duplicate, |history| {
         let read = finals(history).last().expect("something was read");
         let first = read.1[0];
         read.1.push(Entry { offset: read.0.aux, ..first });
         (read.0.count, read.0.aux) = (read.0.count + 1, read.0.aux + 1);
     }),
-    ("served another partition's records", Class::Misrouted, |history| {
+    ("served another partition's records", ViolationClass::Misrouted, |history| {
         finals(history).for_each(|read| read.0.partition ^= 1);
     }),
-    ("served a wrong byte", Class::Corrupt, |history| polls(history).last().expect("a poll").1[0].checksum ^= 1),
-    ("skipped a record in a fetch", Class::PollSkip, |history| {
+    ("served a wrong byte", ViolationClass::Corrupt, |history| {
+        polls(history).last().expect("a poll").1[0].checksum ^= 1
+    }),
+    ("skipped a record in a fetch", ViolationClass::PollSkip, |history| {
         let poll = polls(history).nth(3).expect("a fourth poll");
         poll.1.remove(0);
         poll.0.count -= 1;
     }),
-    ("served a record of a failed write", Class::FailedWriteRead, |history| {
+    ("served a record of a failed write", ViolationClass::FailedWriteRead, |history| {
         let ok = events(history).find(|(event, _)| event.kind == Kind::Send && event.phase == Phase::Ok);
         ok.expect("an acknowledgement").0.phase = Phase::Fail;
     }),
-    ("acknowledged with the wrong offset", Class::Duplicate, |history| {
+    ("acknowledged with the wrong offset", ViolationClass::Duplicate, |history| {
         let mut acks = events(history).filter(|(event, _)| event.kind == Kind::Send && event.phase == Phase::Ok);
         acks.nth(7).expect("an acknowledgement").0.offset += 1_000_000;
     }),
-    ("returned an old high watermark", Class::EndWentBack, |history| {
+    ("returned an old high watermark", ViolationClass::EndWentBack, |history| {
         polls(history).last().expect("a poll").0.aux = 1;
     }),
-    ("returned an old log end offset", Class::EndWentBack, |history| {
+    ("returned an old log end offset", ViolationClass::EndWentBack, |history| {
         let mut lists = events(history).filter(|(event, _)| is_list(event, -1));
         lists.next_back().expect("a listing").0.offset = 0;
     }),
-    ("found a later record by timestamp", Class::WrongLookup, |history| {
+    ("found a later record by timestamp", ViolationClass::WrongLookup, |history| {
         let mut lists = events(history).filter(|(event, _)| is_list(event, 0) && event.offset >= 0);
         lists.next().expect("a lookup").0.offset += 1;
     }),
-    ("deleted records without a request", Class::UnaskedDeletion, |history| {
+    ("deleted records without a request", ViolationClass::UnaskedDeletion, |history| {
         let read = finals(history).next().expect("something was read");
         read.1.drain(..5);
         (read.0.count, read.0.offset) = (read.0.count - 5, 5);

@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use verdict::{Entry, Event, Kind, Phase, Writer};
+use verdict::{Entry, Event, Kind, LedgerWriter, Phase};
 
 const SYNC_EVERY: Duration = Duration::from_millis(100);
 
@@ -39,14 +39,14 @@ impl Desk {
     /// Creates the ledger (the file with the requests and responses) of the client with the number `client`, and returns its
     /// writer.
     pub fn pen(&self, client: u16) -> Pen {
-        let writer = Writer::create(&self.dir.join(format!("client-{client:05}"))).unwrap();
+        let writer = LedgerWriter::create(&self.dir.join(format!("client-{client:05}"))).unwrap();
         Pen { writer, began: self.began, ahead: self.ahead, client, operation: 0, synced: Instant::now() }
     }
 }
 
 /// Writes the ledger of one client: its requests, their results, and the records in them.
 pub struct Pen {
-    writer: Writer,
+    writer: LedgerWriter,
     began: Instant,
     ahead: Duration,
     client: u16,

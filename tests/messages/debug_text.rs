@@ -1,11 +1,11 @@
-//! Changes the debug output of this crate and of `kafka-protocol`, so that equal messages have equal text.
+//! Changes the debug output of `wire` and of `kafka-protocol`, so that equal messages have equal text.
 
 use std::fmt::Debug;
 
 use record::Uuid;
 use wire::ErrorCode;
 
-/// Returns the text of a message of this crate, for the comparison with `kafka-protocol`. Record data and other bytes become byte
+/// Returns the text of a message of `wire`, for the comparison with `kafka-protocol`. Record data and other bytes become byte
 /// strings.
 pub fn ours(value: &impl Debug) -> String {
     let text = OUR_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
@@ -17,7 +17,7 @@ pub fn ours(value: &impl Debug) -> String {
     })
 }
 
-/// The fields that only this crate has and not `kafka-protocol`, with their defaults. The comparison omits them: newer fields of
+/// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer fields of
 /// Kafka, and extensions of Ottla.
 const OUR_FIELDS: [&str; 13] = [
     ", continued_broker_epoch: -1",
@@ -65,7 +65,7 @@ fn map_bytes(text: &str, field: &str) -> String {
 const NEWER_FIELDS: [&str; 2] =
     [", enable_2_pc: false, keep_prepared_txn: false", ", ongoing_txn_producer_id: -1, ongoing_txn_producer_epoch: -1"];
 
-/// Returns the text of a message of `kafka-protocol`, for the comparison with this crate. Omits unknown tagged fields and newer
+/// Returns the text of a message of `kafka-protocol`, for the comparison with `wire`. Omits unknown tagged fields and newer
 /// fields. Ids become base64, error codes become names.
 pub fn theirs(value: &impl Debug) -> String {
     let text = NEWER_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
@@ -75,7 +75,7 @@ pub fn theirs(value: &impl Debug) -> String {
     without_unknown_tags(&map_ids(&text))
 }
 
-/// Replaces each id in the text of a message, such as `00000000-0000-0000-0000-000000000001`, by the text that this crate has
+/// Replaces each id in the text of a message, such as `00000000-0000-0000-0000-000000000001`, by the text that `wire` has
 /// for it. An id in a string, such as that of a group's member, stays.
 fn map_ids(text: &str) -> String {
     let (mut done, mut rest) = (String::new(), text);

@@ -1,4 +1,4 @@
-//! Compares this crate with `kafka-protocol`, the oracle: both must decode valid and damaged bytes to the same messages.
+//! Compares `wire` with `kafka-protocol`, the oracle: both must decode valid and damaged bytes to the same messages.
 
 use proptest::prelude::*;
 use wire::{ApiKey, DecodeError, ErrorCode, Reason};
@@ -68,7 +68,7 @@ fn error_codes_have_kafkas_names_and_are_retriable_where_kafkas_are() {
     );
 }
 
-/// The messages whose last version `kafka-protocol` (the oracle) lacks, and whose last version has the same fields as the one
+/// The messages whose last version `kafka-protocol` lacks, and whose last version has the same fields as the one
 /// before.
 const SAME_FIELDS: [&str; 6] = [
     "AddRaftVoterResponse",
@@ -79,7 +79,7 @@ const SAME_FIELDS: [&str; 6] = [
     "WriteTxnMarkersResponse",
 ];
 
-/// The messages whose last version `kafka-protocol` (the oracle) lacks, and whose last version has new fields, which `bytes.rs`
+/// The messages whose last version `kafka-protocol` lacks, and whose last version has new fields, which `expected_bytes.rs`
 /// tests.
 const OTHER_FIELDS: [&str; 6] = [
     "AddRaftVoterRequest",
@@ -124,12 +124,12 @@ fn judge(subject: &Subject, bytes: &[u8], version: i16) {
     let oracle = || (subject.oracle)(bytes, oracle_version(subject, version));
     let context = || format!("{} v{version}: {ours:?} of {bytes:?}", subject.name);
     match (&ours, ours.as_ref().err().and_then(stricter)) {
-        (_, Some(Stricter::NotCompared)) => {}
+        (_, Some(OracleExpectation::NotCompared)) => {}
         (Ok(Value { text, .. }), _) => match oracle() {
             Ok(theirs) => assert_eq!(*text, theirs.text, "{}", context()),
             Err(error) => assert!(is_accepted_by_kafka(&error), "{error}: {}", context()),
         },
-        (Err(_), Some(Stricter::Accepted)) => {
+        (Err(_), Some(OracleExpectation::Accepted)) => {
             let refused = oracle().err().filter(|error| !is_accepted_by_kafka(error));
             assert!(refused.is_none(), "{refused:?}: {}", context());
         }
@@ -137,14 +137,14 @@ fn judge(subject: &Subject, bytes: &[u8], version: i16) {
     }
 }
 
-/// Returns whether Apache Kafka and this crate accept the bytes that `kafka-protocol` (the oracle) rejected with `error`: a
+/// Returns whether Apache Kafka and `wire` accept the bytes that `kafka-protocol` rejected with `error`: a
 /// length below -1, which stands for null, or text that is not UTF-8.
 fn is_accepted_by_kafka(error: &str) -> bool {
     error.contains("length is negative") || error.contains("utf-8")
 }
 
-/// The result that is expected from the `kafka-protocol` crate (the oracle) for bytes that this crate rejects.
-enum Stricter {
+/// The result that is expected from the `kafka-protocol` crate for bytes that `wire` rejects.
+enum OracleExpectation {
     /// The oracle accepts the bytes as a message.
     Accepted,
     /// The test doesn't call the oracle, because it would continue after the error and allocate whatever a count claims, or
@@ -152,21 +152,21 @@ enum Stricter {
     NotCompared,
 }
 
-fn stricter(error: &DecodeError) -> Option<Stricter> {
+fn stricter(error: &DecodeError) -> Option<OracleExpectation> {
     match error.reason {
-        Reason::TrailingBytes if error.field.is_empty() => Some(Stricter::Accepted),
-        Reason::FalseCount => Some(Stricter::NotCompared),
+        Reason::TrailingBytes if error.field.is_empty() => Some(OracleExpectation::Accepted),
+        Reason::FalseCount => Some(OracleExpectation::NotCompared),
         // The oracle reads the first five bytes and drops the bits above 32.
-        Reason::LongVarint => Some(Stricter::NotCompared),
+        Reason::LongVarint => Some(OracleExpectation::NotCompared),
         // The oracle has no limit for compact strings.
-        Reason::LongString => Some(Stricter::NotCompared),
+        Reason::LongString => Some(OracleExpectation::NotCompared),
         // The oracle allows null in all versions if a field is nullable in some.
-        Reason::Null if NULL_IN_LATER_VERSIONS.contains(&error.field) => Some(Stricter::NotCompared),
+        Reason::Null if NULL_IN_LATER_VERSIONS.contains(&error.field) => Some(OracleExpectation::NotCompared),
         // The oracle reads every marker except 1 as null.
-        Reason::InvalidMarker => Some(Stricter::NotCompared),
+        Reason::InvalidMarker => Some(OracleExpectation::NotCompared),
         // The oracle ignores the size of known tagged fields.
-        Reason::TagTruncated => Some(Stricter::NotCompared),
-        _ if in_tagged_field(error) => Some(Stricter::NotCompared),
+        Reason::TagTruncated => Some(OracleExpectation::NotCompared),
+        _ if in_tagged_field(error) => Some(OracleExpectation::NotCompared),
         _ => None,
     }
 }

@@ -22,9 +22,9 @@ pub struct Subject {
     pub oracle_max: i16,
     /// Generates a random valid message in the given version, encoded and as text.
     pub random: fn(&mut Random, i16) -> Value,
-    /// Decodes the body of a message in the given version with this crate.
+    /// Decodes the body of a message in the given version with `wire`.
     pub decode: fn(&[u8], i16) -> Result<Value, DecodeError>,
-    /// Decodes bytes as the body of a message in the given version with this crate, and returns whether they are valid. The
+    /// Decodes bytes as the body of a message in the given version with `wire`, and returns whether they are valid. The
     /// message itself is dropped.
     pub accepts: fn(&[u8], i16) -> bool,
     /// Decodes the body of a message in the given version with the oracle, the `kafka-protocol` crate, which ignores extra bytes.

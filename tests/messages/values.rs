@@ -289,7 +289,7 @@ structs! {
     NodeEndpoint<'static> { node_id, host, port, rack }
 }
 
-/// Generates a request without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+/// Generates a request without the extension of Ottla, because `kafka-protocol` lacks it.
 impl Generate for DescribeClusterRequest {
     fn generate(random: &mut Random, version: i16) -> Self {
         Self {
@@ -301,7 +301,7 @@ impl Generate for DescribeClusterRequest {
     }
 }
 
-/// Generates a response without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+/// Generates a response without the extension of Ottla, because `kafka-protocol` lacks it.
 impl Generate for DescribeClusterResponse<'static> {
     fn generate(random: &mut Random, version: i16) -> Self {
         Self {

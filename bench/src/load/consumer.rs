@@ -9,22 +9,21 @@ use record::{BatchHeader, HEADER_LEN};
 use rustix::net::RecvFlags;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 
-use super::cpu_meter::{Meter, Run};
+use super::cpu_meter::{CpuMeter, RunResult};
 use super::setup_requests::connect;
 use super::workload::Workload;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
-/// The version of the Fetch requests: the oldest that Kafka 4 accepts, and the only one that the floor (the minimal server for
-/// comparisons) accepts.
+/// The version of the Fetch requests: the oldest that Kafka 4 accepts, and the only one that the floor accepts.
 const VERSION: i16 = 4;
 /// The maximum size of a response's records in bytes. The value is Kafka's default of `max.partition.fetch.bytes`.
 const BYTES_MAX: i32 = 1 << 20;
 
 /// Reads all records of the topic with one consumer. Returns the CPU time that the server needed for this, and the other figures
 /// of the run.
-pub fn run(server: &Target, topic: &str, workload: &Workload) -> Result<Run> {
+pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload) -> Result<RunResult> {
     let mut consumer = Consumer::open(server, topic)?;
-    let meter = Meter::begin(server)?;
+    let meter = CpuMeter::begin(server)?;
     while consumer.offset < workload.records() as i64 {
         consumer.fetch()?;
     }
@@ -46,7 +45,7 @@ pub struct Consumer<S = TcpStream> {
 
 impl Consumer {
     /// Connects to the server and creates a consumer that begins with the first record of `topic`.
-    pub fn open(server: &Target, topic: &str) -> Result<Consumer> {
+    pub fn open(server: &MeasuredServer, topic: &str) -> Result<Consumer> {
         Ok(Consumer::over(connect(server)?, topic))
     }
 }

@@ -6,11 +6,11 @@ use anyhow::Result;
 use serde_json::Value;
 
 use super::workload::Unit;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The figures of one run of a workload on one server.
 #[derive(Clone, Default)]
-pub struct Run {
+pub struct RunResult {
     /// The number of records that were written or read.
     pub records: u64,
     /// The size of all values that were written or read, in bytes.
@@ -31,16 +31,16 @@ pub struct Run {
     pub notes: Vec<(&'static str, Value)>,
 }
 
-impl Run {
+impl RunResult {
     /// Creates the result of a run that is not measured in CPU time. `figure` is the result in the measurement's own unit. The
     /// server's memory is read now.
-    pub fn of(server: &Target, figure: f64) -> Result<Run> {
+    pub fn of(server: &MeasuredServer, figure: f64) -> Result<RunResult> {
         let (resident_bytes, peak_bytes) = (server.resident_bytes()?, server.peak_bytes()?);
-        Ok(Run { figure, resident_bytes, peak_bytes, ..Run::default() })
+        Ok(RunResult { figure, resident_bytes, peak_bytes, ..RunResult::default() })
     }
 
     /// Adds an additional figure with its name to the run.
-    pub fn noted(mut self, name: &'static str, value: Value) -> Run {
+    pub fn noted(mut self, name: &'static str, value: Value) -> RunResult {
         self.notes.push((name, value));
         self
     }
@@ -75,24 +75,24 @@ impl Run {
 }
 
 /// A running measurement of a server's CPU time, with the state of the server at its beginning.
-pub struct Meter<'a> {
-    server: &'a Target,
+pub struct CpuMeter<'a> {
+    server: &'a MeasuredServer,
     begin: Instant,
     cpu_ns: u64,
 }
 
-impl<'a> Meter<'a> {
+impl<'a> CpuMeter<'a> {
     /// Begins to measure the CPU time of `server`.
-    pub fn begin(server: &'a Target) -> Result<Meter<'a>> {
-        Ok(Meter { server, begin: Instant::now(), cpu_ns: server.cpu_ns()? })
+    pub fn begin(server: &'a MeasuredServer) -> Result<CpuMeter<'a>> {
+        Ok(CpuMeter { server, begin: Instant::now(), cpu_ns: server.cpu_ns()? })
     }
 
     /// Ends the measurement and returns the figures of the run, in which `records` with values of `bytes` bytes were written or
     /// read.
-    pub fn end(self, records: u64, bytes: u64, mut latencies_ns: Vec<u64>) -> Result<Run> {
+    pub fn end(self, records: u64, bytes: u64, mut latencies_ns: Vec<u64>) -> Result<RunResult> {
         let wall = self.begin.elapsed();
         let cpu_ns = self.server.cpu_ns()? - self.cpu_ns;
         latencies_ns.sort_unstable();
-        Ok(Run { records, bytes, wall, cpu_ns, latencies_ns, ..Run::of(self.server, 0.0)? })
+        Ok(RunResult { records, bytes, wall, cpu_ns, latencies_ns, ..RunResult::of(self.server, 0.0)? })
     }
 }

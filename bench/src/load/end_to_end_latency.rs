@@ -8,22 +8,28 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 
 use super::consumer::{Consumer, only_value};
-use super::cpu_meter::{Meter, Run};
-use super::producer::{Acknowledgements, OLDEST, request};
+use super::cpu_meter::{CpuMeter, RunResult};
+use super::producer::{AckReader, OLDEST, request};
 use super::record_values::{batch, random};
 use super::setup_requests::connect;
 use super::workload::Workload;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// Sends `per_second` records a second for `seconds` seconds, each in its own request. Measures the time from the moment at which
 /// each record was due until a consumer has received it.
-pub fn run(server: &Target, topic: &str, workload: &Workload, per_second: u64, seconds: u64) -> Result<Run> {
+pub fn run(
+    server: &MeasuredServer,
+    topic: &str,
+    workload: &Workload,
+    per_second: u64,
+    seconds: u64,
+) -> Result<RunResult> {
     let (total, value_bytes) = (per_second * seconds, workload.value_bytes);
     let begin = Instant::now() + Duration::from_millis(200);
     let mut consumer = Consumer::open(server, topic)?;
     let mut socket = connect(server)?;
-    let mut acknowledgements = Acknowledgements::new(socket.try_clone()?, topic, OLDEST);
-    let meter = Meter::begin(server)?;
+    let mut acknowledgements = AckReader::new(socket.try_clone()?, topic, OLDEST);
+    let meter = CpuMeter::begin(server)?;
     let latencies = thread::scope(|scope| {
         let reader = scope.spawn(move || -> Result<Vec<u64>> {
             let mut latencies = Vec::with_capacity(total as usize);

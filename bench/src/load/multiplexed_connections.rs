@@ -16,30 +16,30 @@ const READ_AT_ONCE: usize = 64 << 10;
 const EVENTS_AT_ONCE: usize = 256;
 
 /// Open connections to a broker, numbered from 0, that one thread serves.
-pub struct Clients {
+pub struct MultiplexedConnections {
     epoll: OwnedFd,
-    members: Vec<Member>,
+    members: Vec<OpenConnection>,
     chunk: Vec<u8>,
 }
 
-struct Member {
+struct OpenConnection {
     socket: TcpStream,
     /// Received bytes of a response that is not complete yet.
     input: Vec<u8>,
 }
 
-impl Clients {
+impl MultiplexedConnections {
     /// Opens `count` connections to the broker at `address`, which is `HOST:PORT`.
-    pub fn open(address: &str, count: usize) -> Result<Clients> {
+    pub fn open(address: &str, count: usize) -> Result<MultiplexedConnections> {
         let epoll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
         let mut members = Vec::with_capacity(count);
         for n in 0..count {
             let socket = TcpStream::connect(address)?;
             socket.set_nodelay(true)?;
             epoll::add(&epoll, &socket, EventData::new_u64(n as u64), EventFlags::IN)?;
-            members.push(Member { socket, input: Vec::new() });
+            members.push(OpenConnection { socket, input: Vec::new() });
         }
-        Ok(Clients { epoll, members, chunk: vec![0; READ_AT_ONCE] })
+        Ok(MultiplexedConnections { epoll, members, chunk: vec![0; READ_AT_ONCE] })
     }
 
     /// Sends `frame`, a complete request with its size, on connection `n`.
@@ -70,7 +70,7 @@ impl Clients {
     }
 }
 
-impl Member {
+impl OpenConnection {
     fn read(&mut self, chunk: &mut [u8]) -> Result<()> {
         loop {
             match recv(&self.socket, &mut *chunk, RecvFlags::DONTWAIT) {

@@ -10,21 +10,19 @@ use record::Compression;
 use wire::Records;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
-use super::cpu_meter::{Meter, Run};
+use super::cpu_meter::{CpuMeter, RunResult};
 use super::record_values::batch_of;
 use super::setup_requests::connect;
 use super::workload::Workload;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
-/// The version of most produce requests: the oldest that Kafka 4 accepts, and the only one that the floor (the minimal server for
-/// comparisons) accepts.
+/// The version of most produce requests: the oldest that Kafka 4 accepts, and the only one that the floor accepts.
 pub const OLDEST: i16 = 3;
-/// The first version of Produce requests in which brokers accept batches compressed with Zstandard (KIP-110). The floor, the
-/// minimal server for comparisons, accepts them in every version.
+/// The first version of Produce requests in which brokers accept batches compressed with Zstandard (KIP-110). The floor accepts them in every version.
 const WITH_ZSTD: i16 = 7;
 /// Sends the records of the workload to a topic with one partition, and waits for all acknowledgements. Returns the figures of
 /// the run.
-pub fn run(server: &Target, topic: &str, workload: &Workload) -> Result<Run> {
+pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload) -> Result<RunResult> {
     let (run, last_offset) = send(server, topic, workload, 1)?;
     let (records, sent) = (last_offset + workload.batch_records as i64, workload.records());
     ensure!(records as u64 == sent, "{records} records are in the log of {sent}");
@@ -33,7 +31,7 @@ pub fn run(server: &Target, topic: &str, workload: &Workload) -> Result<Run> {
 
 /// Sends the records of the workload, one batch to each of `partitions` partitions in turn. Returns the figures of the run, and
 /// the base offset in the last acknowledgement.
-pub fn send(server: &Target, topic: &str, workload: &Workload, partitions: i32) -> Result<(Run, i64)> {
+pub fn send(server: &MeasuredServer, topic: &str, workload: &Workload, partitions: i32) -> Result<(RunResult, i64)> {
     let batch = batch_of(workload);
     let is_newer = workload.compression == Compression::Zstd && !server.is_floor();
     let version = if is_newer { WITH_ZSTD } else { OLDEST };
@@ -43,9 +41,9 @@ pub fn send(server: &Target, topic: &str, workload: &Workload, partitions: i32) 
     let partition_at = frame.len() - batch.len() - 8;
     let (requests, in_flight) = (workload.requests, if workload.acks == 0 { usize::MAX } else { workload.in_flight });
     let mut socket = connect(server)?;
-    let mut acknowledgements = Acknowledgements::new(socket.try_clone()?, topic, version);
+    let mut acknowledgements = AckReader::new(socket.try_clone()?, topic, version);
     let (mut sent_at, mut latencies) = (VecDeque::new(), Vec::with_capacity(requests as usize));
-    let meter = Meter::begin(server)?;
+    let meter = CpuMeter::begin(server)?;
     for sent in 0..requests {
         let is_last = sent + 1 == requests;
         // Requests with acks=0 get no response. The last request asks for one, which shows that all records before it were
@@ -78,7 +76,7 @@ pub fn request(topic: &str, batch: &[u8], acks: i16, version: i16) -> Vec<u8> {
 
 /// Reads the broker's responses to produce requests (acknowledgements) from a connection. All have the same length, because each
 /// is for one partition of the same topic.
-pub struct Acknowledgements {
+pub struct AckReader {
     socket: TcpStream,
     buffer: Vec<u8>,
     filled: usize,
@@ -89,14 +87,14 @@ pub struct Acknowledgements {
     last_offset: i64,
 }
 
-impl Acknowledgements {
+impl AckReader {
     /// Creates a reader for the responses to produce requests with one partition of `topic`.
-    pub fn new(socket: TcpStream, topic: &str, version: i16) -> Acknowledgements {
+    pub fn new(socket: TcpStream, topic: &str, version: i16) -> AckReader {
         // The error code follows the size, the correlation id, one topic with its name, and one partition with its number.
         let error = 4 + 4 + 4 + 2 + topic.len() + 4 + 4;
         // The rest consists of error code, offset, timestamp, log start offset (from version 5 on) and throttle time.
         let len = error + 2 + 8 + 8 + if version >= 5 { 8 } else { 0 } + 4;
-        Acknowledgements { socket, buffer: vec![0; 1 << 16], filled: 0, len, error, last_offset: -1 }
+        AckReader { socket, buffer: vec![0; 1 << 16], filled: 0, len, error, last_offset: -1 }
     }
 
     /// Waits for at least `least` acknowledgements of produce requests, and calls `each` with the base offset in each of them.

@@ -14,14 +14,14 @@ use wire::messages::api_versions::ApiVersionsRequest;
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::{Connection, error_name};
 use crate::servers::broker_process::PATIENCE;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The maximum time to wait until the files of a deleted topic are removed.
 pub const REMOVAL: Duration = Duration::from_secs(5);
 
 /// Opens a connection to the server without delays (`TCP_NODELAY`) and without pacing (BBR), which would make the load generator
 /// the bottleneck.
-pub fn connect(server: &Target) -> Result<TcpStream> {
+pub fn connect(server: &MeasuredServer) -> Result<TcpStream> {
     let address: SocketAddr = server.address.to_socket_addrs()?.next().context("the server has no address")?;
     let family = if address.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
     let socket = socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
@@ -52,8 +52,8 @@ pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
 }
 
 /// Creates a topic with one partition and waits until it has a leader. Uses the oldest versions of the requests, because the
-/// floor (the minimal server for comparisons) accepts no others.
-pub fn create(server: &Target, topic: &str) -> Result<()> {
+/// floor accepts no others.
+pub fn create(server: &MeasuredServer, topic: &str) -> Result<()> {
     let mut connection = Connection::to(&server.address);
     let creatable =
         CreatableTopic::default().with_name(topic_name(topic)).with_num_partitions(1).with_replication_factor(1);
@@ -71,7 +71,7 @@ pub fn create(server: &Target, topic: &str) -> Result<()> {
 }
 
 /// Deletes a topic and checks that the response has no error.
-pub fn delete(server: &Target, topic: &str) -> Result<()> {
+pub fn delete(server: &MeasuredServer, topic: &str) -> Result<()> {
     let request = DeleteTopicsRequest::default().with_topic_names(vec![topic_name(topic)]).with_timeout_ms(30_000);
     let deleted = Connection::to(&server.address).call(1, &request).responses[0].error_code;
     ensure!(deleted == 0, "{topic} was not deleted: {}", error_name(deleted));

@@ -19,7 +19,7 @@ use super::tls_certificate::Certificate;
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// A connection to a measured server, unencrypted or encrypted.
-pub type Link = Box<dyn ReadWrite>;
+pub type PlainOrTlsStream = Box<dyn ReadWrite>;
 
 /// A stream of bytes in both directions.
 pub trait ReadWrite: Read + Write + Send {}
@@ -27,11 +27,11 @@ pub trait ReadWrite: Read + Write + Send {}
 impl<T: Read + Write + Send> ReadWrite for T {}
 
 /// The TLS configuration of the load generator: TLS 1.3 with AES-256-GCM and X25519, which every server supports.
-pub struct Encryption(Arc<ClientConfig>);
+pub struct ClientTls(Arc<ClientConfig>);
 
-impl Encryption {
+impl ClientTls {
     /// Returns the configuration of a client that trusts servers with `certificate`, and that makes a full handshake each time.
-    pub fn trusting(certificate: &Certificate) -> Result<Encryption> {
+    pub fn trusting(certificate: &Certificate) -> Result<ClientTls> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(&certificate.keystore)?)?;
         let provider = CryptoProvider {
@@ -43,7 +43,7 @@ impl Encryption {
             ClientConfig::builder_with_provider(provider.into()).with_protocol_versions(&[&version::TLS13])?;
         let mut config = builder.with_root_certificates(roots).with_no_client_auth();
         config.resumption = Resumption::disabled();
-        Ok(Encryption(Arc::new(config)))
+        Ok(ClientTls(Arc::new(config)))
     }
 
     /// Returns the bytes that a client sends first: its `ClientHello`.
@@ -56,13 +56,13 @@ impl Encryption {
 }
 
 /// Opens a connection to `address`, which is `HOST:PORT`, and sends the first request of a client library on it.
-pub fn open(address: &str, encryption: Option<&Encryption>) -> Result<Link> {
+pub fn open(address: &str, encryption: Option<&ClientTls>) -> Result<PlainOrTlsStream> {
     let stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(SILENCE_MAX))?;
-    let mut link: Link = match encryption {
+    let mut link: PlainOrTlsStream = match encryption {
         None => Box::new(stream),
-        Some(Encryption(config)) => {
+        Some(ClientTls(config)) => {
             let (host, _) = address.rsplit_once(':').context("the address has no port")?;
             let mut tls = ClientConnection::new(Arc::clone(config), ServerName::try_from(host.to_owned())?)?;
             // A whole request is encrypted at once and sent with one system call.

@@ -15,23 +15,23 @@ const WINDOW: usize = 8;
 
 /// Creates uncompressed record batches to fill topics with. All batches are copies of one template with their own timestamps,
 /// which rise by a millisecond for each record.
-pub struct Batches {
+pub struct BatchTemplate {
     template: Vec<u8>,
     records: usize,
 }
 
-impl Batches {
+impl BatchTemplate {
     /// Creates batches of `records` records with values of [`VALUE_BYTES`].
-    pub fn of(records: usize) -> Batches {
+    pub fn of(records: usize) -> BatchTemplate {
         let mut builder = BatchBuilder::new(Compression::None);
         let value = vec![b'v'; VALUE_BYTES];
         for n in 0..records {
             builder.append(Timestamp(n as i64), None, Some(&value), &[]);
         }
-        Batches { template: builder.build(), records }
+        BatchTemplate { template: builder.build(), records }
     }
 
-    /// Returns the size in bytes of each batch that `Batches::at` returns.
+    /// Returns the size in bytes of each batch that `BatchTemplate::at` returns.
     pub fn len(&self) -> usize {
         self.template.len()
     }

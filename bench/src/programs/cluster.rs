@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use crate::load::warm_memory::WarmMemory;
-use crate::report::{Outputs, Report};
+use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::Setup;
 use nodes::Nodes;
 use outages::Fault;
@@ -76,7 +76,7 @@ impl Options {
 }
 
 /// Runs the measurements on three nodes of Ottla, then on three of Apache Kafka if requested, and returns the table.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let _warm = WarmMemory::prepare()?;
     let mut results = Results::default();
     for kafka in std::iter::once(None).chain(options.kafka.as_deref().map(Some)) {

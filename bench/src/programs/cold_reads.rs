@@ -13,14 +13,14 @@ use rustix::fs::{Advice, fadvise};
 use serde_json::json;
 
 use crate::load::consumer::Consumer;
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::setup_requests::create;
 use crate::load::workload::{BULK, HOT, PER_SECOND, Workload};
 use crate::load::{end_to_end_latency, producer};
 use crate::report::Report;
 use crate::report::run_conditions::stolen_ms;
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &[
     "company",
@@ -51,7 +51,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<Report> {
     let Options { gigabytes, pace } = options;
     let mut report = Report::new("cold", COLUMNS).plotted(&[], "company", "p99 us");
     let broker = Broker::start(setup, &[])?;
-    let server = Target::of(&broker)?;
+    let server = MeasuredServer::of(&broker)?;
     create(&server, COLD)?;
     let filling = Workload { requests: gigabytes * 1_000_000_000 / BULK.bytes_of_batch(), ..BULK };
     producer::run(&server, COLD, &filling)?;
@@ -79,7 +79,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<Report> {
 
 /// Returns the latencies of the consumer at the end of `topic`, and the bytes per second that another consumer reads from the
 /// disk at the same time. `pace` limits the latter, in MB per second (0: no limit); with `None` there is no other consumer.
-fn measure(server: &Target, topic: &str, filled: &Workload, pace: Option<u64>) -> Result<(Run, f64)> {
+fn measure(server: &MeasuredServer, topic: &str, filled: &Workload, pace: Option<u64>) -> Result<(RunResult, f64)> {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
         let backfill = scope.spawn(|| -> Result<f64> {

@@ -12,7 +12,7 @@ use kafka_protocol::protocol::StrBytes;
 use record::{BatchBuilder, Compression, Timestamp};
 use serde_json::json;
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::record_values::random;
 use crate::load::setup_requests::create;
 use crate::load::topic_fill::now_ms;
@@ -20,9 +20,9 @@ use crate::load::workload::{HOT, PER_SECOND};
 use crate::load::{end_to_end_latency, topic_fill};
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::Connection;
-use crate::report::{Outputs, Report, rounded};
+use crate::report::{Report, ReportOutputs, rounded};
 use crate::servers::broker_process::{Broker, PATIENCE, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &[
     "server",
@@ -60,7 +60,7 @@ pub struct Options {
 }
 
 /// Measures one server after the other, because the cleaner of one would disturb the clients of the other.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let mut report = Report::new("compaction", COLUMNS).plotted(&[], "server", "MB per CPU s");
     // Both brokers need 24 bytes for a key and fill 90 % of the memory.
     let needed = options.million_keys * 27_000_000 + (1 << 20);
@@ -79,15 +79,15 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
 }
 
 fn measure(broker: &Broker, options: &Options, report: &mut Report) -> Result<()> {
-    let (server, dir) = (Target::of(broker)?, broker.data().join(format!("{TOPIC}-0")));
+    let (server, dir) = (MeasuredServer::of(broker)?, broker.data().join(format!("{TOPIC}-0")));
     create(&server, TOPIC)?;
     write_keys(&server, options)?;
     let (active, before) = sizes(&dir)?;
     ensure!(active > 0, "the records fill only one segment, which no broker compacts: there are too few keys");
     // Ottla lets only records on disk replace others, so this program doesn't measure the disk.
     logs(&dir)?.into_iter().try_for_each(|(_, path)| fs::File::open(path)?.sync_all())?;
-    let mut clients = Clients { server: &server, topics: 0 };
-    let alone = (0..SECONDS_BEFORE).map(|_| clients.run_a_second()).collect::<Result<Vec<Run>>>()?;
+    let mut clients = OtherClients { server: &server, topics: 0 };
+    let alone = (0..SECONDS_BEFORE).map(|_| clients.run_a_second()).collect::<Result<Vec<RunResult>>>()?;
 
     compact(&server)?;
     let (cpu_ns, begin, mut meanwhile) = (server.cpu_ns_of(CLEANER)?, Instant::now(), Vec::new());
@@ -115,7 +115,7 @@ fn measure(broker: &Broker, options: &Options, report: &mut Report) -> Result<()
 }
 
 /// Writes [`RECORDS_OF_KEY`] records of each key. All keys have their first record before any has its second one.
-fn write_keys(server: &Target, options: &Options) -> Result<()> {
+fn write_keys(server: &MeasuredServer, options: &Options) -> Result<()> {
     let (keys, value) = (options.million_keys * 1_000_000, random(options.value_bytes));
     let batch = |first: u64| {
         let (mut batch, now) = (BatchBuilder::new(Compression::None), Timestamp(now_ms()));
@@ -147,7 +147,7 @@ fn sizes(dir: &Path) -> Result<(u64, u64)> {
 }
 
 /// Lets the broker compact the topic from now on.
-fn compact(server: &Target) -> Result<()> {
+fn compact(server: &MeasuredServer) -> Result<()> {
     let config = |name, value| {
         AlterableConfig::default()
             .with_name(StrBytes::from_static_str(name))
@@ -169,14 +169,14 @@ fn compacted_to(data: &Path) -> u64 {
 }
 
 /// A producer and a consumer of other topics.
-struct Clients<'a> {
-    server: &'a Target,
+struct OtherClients<'a> {
+    server: &'a MeasuredServer,
     topics: usize,
 }
 
-impl Clients<'_> {
+impl OtherClients<'_> {
     /// Writes and reads [`PER_SECOND`] records in a second, in a new topic.
-    fn run_a_second(&mut self) -> Result<Run> {
+    fn run_a_second(&mut self) -> Result<RunResult> {
         let topic = format!("hot-{}", self.topics);
         self.topics += 1;
         create(self.server, &topic)?;
@@ -185,8 +185,8 @@ impl Clients<'_> {
 }
 
 /// Returns a run with the latencies of all `runs`.
-fn merged(runs: Vec<Run>) -> Run {
+fn merged(runs: Vec<RunResult>) -> RunResult {
     let mut latencies_ns: Vec<u64> = runs.into_iter().flat_map(|run| run.latencies_ns).collect();
     latencies_ns.sort_unstable();
-    Run { latencies_ns, ..Run::default() }
+    RunResult { latencies_ns, ..RunResult::default() }
 }

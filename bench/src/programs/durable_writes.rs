@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail, ensure};
 use serde_json::{Value, json};
 
-use crate::load::multiplexed_connections::Clients;
+use crate::load::multiplexed_connections::MultiplexedConnections;
 use crate::load::producer::{OLDEST, request};
 use crate::load::record_values::{batch, random};
 use crate::load::setup_requests::create;
-use crate::report::{Outputs, Report, rounded};
+use crate::report::{Report, ReportOutputs, rounded};
 use crate::servers::broker_process::{Broker, Setup, free_address};
-use crate::servers::measured_server::{Target, allow_descriptors};
-use sync_counter::Tracer;
+use crate::servers::measured_server::{MeasuredServer, allow_descriptors};
+use sync_counter::SyncCounter;
 
 const VALUE_BYTES: usize = 100;
 const WARM: Duration = Duration::from_secs(1);
@@ -50,14 +50,14 @@ pub struct Options {
 
 /// Measures produce requests that are on disk when they are acknowledged, with each number of producers on each server in turn,
 /// and returns the table. All producers write to the same partition.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     allow_descriptors()?;
     let mut report = Report::new("durable", COLUMNS).plotted(&["producers"], "server", "records/s");
     let brokers = start(setup, options.kafka.as_deref())?;
     for round in 0..options.rounds {
         for &producers in &options.producers {
             for broker in &brokers {
-                let server = Target::of(broker)?;
+                let server = MeasuredServer::of(broker)?;
                 let topic = format!("durable-{producers}-{round}");
                 create(&server, &topic)?;
                 report.row(measure(&server, &topic, producers, Duration::from_secs(options.seconds))?);
@@ -78,7 +78,7 @@ fn start(setup: &Setup, kafka: Option<&Path>) -> Result<Vec<Broker>> {
     Ok(brokers)
 }
 
-fn measure(server: &Target, topic: &str, producers: usize, time: Duration) -> Result<Vec<Value>> {
+fn measure(server: &MeasuredServer, topic: &str, producers: usize, time: Duration) -> Result<Vec<Value>> {
     produce(server, topic, producers, WARM)?;
     let (cpu_before, flushes_before) = (server.cpu_ns()?, server.metric(FLUSHES)?);
     let begin = Instant::now();
@@ -88,7 +88,7 @@ fn measure(server: &Target, topic: &str, producers: usize, time: Duration) -> Re
     let cpu_us = (server.cpu_ns()? - cpu_before) as f64 / 1e3 / records;
     let flushes = flushes_before.zip(server.metric(FLUSHES)?).map(|(before, now)| now - before);
     // The traced run is separate, because tracing slows the server down.
-    let tracer = Tracer::attach(server.pid);
+    let tracer = SyncCounter::attach(server.pid);
     let traced = produce(server, topic, producers, TRACED)?.len().max(1) as f64;
     let traced = tracer.count()?.map(|syncs| syncs as f64 / traced);
     let syncs = flushes.map(|flushes| flushes / records).or(traced);
@@ -113,11 +113,11 @@ fn measure(server: &Target, topic: &str, producers: usize, time: Duration) -> Re
 
 /// Sends records from `producers` connections for the given time. Each connection has one request with one record in flight.
 /// Returns the latencies of all acknowledgements in nanoseconds, sorted.
-fn produce(server: &Target, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
+fn produce(server: &MeasuredServer, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
     let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
     // The error code follows the correlation id, one topic with its name, and one partition with its number.
     let error_at = 4 + 4 + 2 + topic.len() + 4 + 4;
-    let mut clients = Clients::open(&server.address, producers)?;
+    let mut clients = MultiplexedConnections::open(&server.address, producers)?;
     let until = Instant::now() + time;
     let mut sent_at = vec![Instant::now(); producers];
     for (n, sent_at) in sent_at.iter_mut().enumerate() {

@@ -13,14 +13,14 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use crate::load::cpu_meter::Meter;
+use crate::load::cpu_meter::CpuMeter;
 use crate::load::setup_requests::{REMOVAL, create, delete};
 use crate::load::tls_certificate::Certificate;
 use crate::load::tls_connection;
-use crate::load::tls_connection::Encryption;
-use crate::report::{Outputs, Report};
+use crate::load::tls_connection::ClientTls;
+use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 use load::{BATCH_RECORDS, VALUE_BYTES};
 use results::{Case, Results};
 
@@ -40,10 +40,10 @@ pub struct Options {
 }
 
 /// Writes, reads and opens connections on all servers in turn, unencrypted and encrypted, and returns the table of the CPU times.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let certificate = Certificate::make()?;
     let brokers = start(setup, options, &certificate)?;
-    let encryption = Arc::new(Encryption::trusting(&certificate)?);
+    let encryption = Arc::new(ClientTls::trusting(&certificate)?);
     let tenth = if options.quick { 10 } else { 1 };
     let requests = REQUESTS / tenth;
     let records = requests * BATCH_RECORDS as u64;
@@ -51,7 +51,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
     for round in 0..options.rounds {
         results.cipher(cipher::seconds_per_gigabyte()?);
         for broker in &brokers {
-            let server = Target::of(broker)?;
+            let server = MeasuredServer::of(broker)?;
             for encryption in [None, Some(&encryption)] {
                 let address = match encryption {
                     Some(_) => broker.second_listener()?,
@@ -61,17 +61,17 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
                 create(&server, &topic)?;
                 server.wait_until_idle(REMOVAL)?;
                 let mut link = tls_connection::open(address, encryption.map(AsRef::as_ref))?;
-                let meter = Meter::begin(&server)?;
+                let meter = CpuMeter::begin(&server)?;
                 load::produce(&mut link, &topic, requests)?;
                 let bytes = records * VALUE_BYTES as u64;
                 results.add(Case::Produce, &server, encryption.is_some(), meter.end(records, bytes, Vec::new())?);
-                let meter = Meter::begin(&server)?;
+                let meter = CpuMeter::begin(&server)?;
                 load::consume(link, &topic, records)?;
                 results.add(Case::Consume, &server, encryption.is_some(), meter.end(records, bytes, Vec::new())?);
                 delete(&server, &topic)?;
                 server.wait_until_idle(REMOVAL)?;
                 let count = CONNECTIONS / tenth as usize;
-                let meter = Meter::begin(&server)?;
+                let meter = CpuMeter::begin(&server)?;
                 load::connect(address, encryption, count)?;
                 results.add(Case::Connect, &server, encryption.is_some(), meter.end(count as u64, 0, Vec::new())?);
             }

@@ -9,7 +9,7 @@ use kafka_protocol::messages::{BrokerId, FetchRequest};
 use serde_json::json;
 
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, now_ms};
+use crate::load::topic_fill::{BatchTemplate, now_ms};
 use crate::protocol_client::calls::{FETCH, topic_name};
 use crate::protocol_client::raw::{Connection, framed};
 use crate::report::Report;
@@ -38,7 +38,7 @@ pub fn run(setup: &Setup, partitions: i32) -> Result<Report> {
     connection.create_topic(TOPIC, partitions);
     // Two runs read these batches, each from the beginning.
     let all_fetches = FETCHES / 10;
-    let batches = Batches::of(1);
+    let batches = BatchTemplate::of(1);
     let each = |partition| if partition == 0 { FETCHES } else { all_fetches };
     let targets = (0..partitions).flat_map(|partition| std::iter::repeat_n(partition, each(partition)));
     topic_fill::send(&mut connection, targets.map(|partition| (TOPIC.to_owned(), partition, batches.at(now_ms()))))?;
@@ -50,7 +50,7 @@ pub fn run(setup: &Setup, partitions: i32) -> Result<Report> {
     ];
     for case in cases {
         for with_session in [false, true] {
-            let reader = Reader { broker: &broker, partitions, batch_bytes: batches.len() as i32, with_session };
+            let reader = Fetcher { broker: &broker, partitions, batch_bytes: batches.len() as i32, with_session };
             let (cpu_us, request_bytes) = reader.run(case)?;
             let session = if with_session { "yes" } else { "no" };
             report.row(vec![json!(partitions), json!(case.name), json!(session), json!(cpu_us), json!(request_bytes)]);
@@ -59,14 +59,14 @@ pub fn run(setup: &Setup, partitions: i32) -> Result<Report> {
     Ok(report)
 }
 
-struct Reader<'a> {
+struct Fetcher<'a> {
     broker: &'a Broker,
     partitions: i32,
     batch_bytes: i32,
     with_session: bool,
 }
 
-impl Reader<'_> {
+impl Fetcher<'_> {
     /// Runs the fetches of a case. Returns the CPU time that the broker needs for one fetch, in microseconds, and the size of its
     /// request in bytes.
     fn run(&self, case: Case) -> Result<(f64, usize)> {

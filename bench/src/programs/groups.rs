@@ -15,7 +15,7 @@ use serde_json::json;
 use crate::report::Report;
 use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server;
-use crate::servers::measured_server::{Beside, Target};
+use crate::servers::measured_server::{ExternalBroker, MeasuredServer};
 use classic_members::ClassicMembers;
 use consumer_members::ConsumerMembers;
 
@@ -40,13 +40,13 @@ pub fn rebalances(
     members: &[usize],
     partitions: &[i32],
     rounds: usize,
-    beside: &[Beside],
+    beside: &[ExternalBroker],
 ) -> Result<Report> {
     measured_server::allow_descriptors()?;
     let mut report = Report::new("groups", COLUMNS).plotted(&["protocol", "members", "partitions"], "broker", "p50 ms");
     let broker = Broker::start(setup, SETTINGS)?;
-    let mut targets = vec![Target::of(&broker)?];
-    targets.extend(beside.iter().map(Target::beside));
+    let mut targets = vec![MeasuredServer::of(&broker)?];
+    targets.extend(beside.iter().map(MeasuredServer::beside));
     for &partitions in partitions {
         let topic = format!("rebalanced-{partitions}");
         for target in &targets {
@@ -98,7 +98,7 @@ pub fn rebalances(
 /// Calls `rebalance` to run `rounds` rebalances. Returns their durations, and the CPU time in nanoseconds that the server used
 /// for all of them. Half as many unmeasured rebalances precede them, because a JVM is slow at first.
 fn warmed(
-    target: &Target,
+    target: &MeasuredServer,
     rounds: usize,
     mut rebalance: impl FnMut(usize) -> Vec<Duration>,
 ) -> Result<(Vec<Duration>, u64)> {
@@ -110,7 +110,7 @@ fn warmed(
 
 /// Measures the CPU time of heartbeats, the memory of groups and members, and the start with many committed offsets, on Ottla and
 /// on the running brokers `beside`.
-pub fn costs(setup: &Setup, beside: &[Beside]) -> Result<Report> {
+pub fn costs(setup: &Setup, beside: &[ExternalBroker]) -> Result<Report> {
     measured_server::allow_descriptors()?;
     costs::run(setup, SETTINGS, beside)
 }

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, now_ms};
+use crate::load::topic_fill::{BatchTemplate, now_ms};
 use crate::protocol_client::raw::Connection;
 use crate::report::Report;
 use crate::servers::broker_process::{Broker, Setup};
@@ -32,7 +32,7 @@ pub fn run(setup: &Setup, partitions: usize) -> Result<Report> {
     let mut connection = Connection::open(&broker);
     topics.iter().for_each(|(name, count)| connection.create_topic(name, *count));
     note(&broker, partitions, "created")?;
-    let batch = Batches::of(1).at(now_ms());
+    let batch = BatchTemplate::of(1).at(now_ms());
     let targets = || topic_fill::partitions_of(&topics).map(|(topic, partition)| (topic, partition, batch.clone()));
     topic_fill::send(&mut connection, targets())?;
     broker.stop()?;

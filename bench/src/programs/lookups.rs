@@ -9,7 +9,7 @@ use kafka_protocol::messages::{BrokerId, ListOffsetsRequest};
 use serde_json::json;
 
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, VALUE_BYTES, now_ms};
+use crate::load::topic_fill::{BatchTemplate, VALUE_BYTES, now_ms};
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::Connection;
 use crate::report::{Report, percentiles_us};
@@ -27,12 +27,12 @@ pub fn run(setup: &Setup, sizes: &[u64], count: usize) -> Result<Report> {
     let broker = Broker::start(setup, &[])?;
     let mut connection = Connection::open(&broker);
     connection.create_topic(TOPIC, 1);
-    let batches = Batches::of(RECORDS_PER_BATCH);
+    let batches = BatchTemplate::of(RECORDS_PER_BATCH);
     let most_records = sizes.last().copied().unwrap_or(0) * 1_000_000_000 / VALUE_BYTES as u64;
-    let mut log = Log { first_time: now_ms() - most_records as i64, records: 0, random: 1 };
+    let mut log = FilledLog { first_time: now_ms() - most_records as i64, records: 0, random: 1 };
     for &size in sizes {
         log.fill(&mut connection, &batches, size * 1_000_000_000)?;
-        for kind in [Kind::Time, Kind::MaxTimestamp, Kind::Offset] {
+        for kind in [LookupKind::Time, LookupKind::MaxTimestamp, LookupKind::Offset] {
             log.look_up(&mut connection, kind)?;
             let cpu_before = broker.cpu_ns()?;
             let times: Result<Vec<Duration>> = (0..count).map(|_| log.look_up(&mut connection, kind)).collect();
@@ -45,31 +45,31 @@ pub fn run(setup: &Setup, sizes: &[u64], count: usize) -> Result<Report> {
 }
 
 #[derive(Clone, Copy)]
-enum Kind {
+enum LookupKind {
     Time,
     MaxTimestamp,
     Offset,
 }
 
-impl Kind {
+impl LookupKind {
     fn name(self) -> &'static str {
         match self {
-            Kind::Time => "ListOffsets by time",
-            Kind::MaxTimestamp => "ListOffsets MAX_TIMESTAMP",
-            Kind::Offset => "Fetch of one batch by offset",
+            LookupKind::Time => "ListOffsets by time",
+            LookupKind::MaxTimestamp => "ListOffsets MAX_TIMESTAMP",
+            LookupKind::Offset => "Fetch of one batch by offset",
         }
     }
 }
 
 /// The records of the topic in which look-ups are measured: record `n` has offset `n` and timestamp `first_time + n`.
-struct Log {
+struct FilledLog {
     first_time: i64,
     records: i64,
     random: u64,
 }
 
-impl Log {
-    fn fill(&mut self, connection: &mut Connection, batches: &Batches, bytes: u64) -> Result<()> {
+impl FilledLog {
+    fn fill(&mut self, connection: &mut Connection, batches: &BatchTemplate, bytes: u64) -> Result<()> {
         let (per_batch, begin) = (batches.records() as i64, self.records);
         let count = bytes as i64 / batches.len() as i64 - begin / per_batch;
         let first_time = self.first_time;
@@ -81,13 +81,13 @@ impl Log {
 
     /// Looks up a record of the log by its timestamp, by its offset, or as the one with the largest timestamp, as `kind` says,
     /// and checks the result. Returns how long the look-up took.
-    fn look_up(&mut self, connection: &mut Connection, kind: Kind) -> Result<Duration> {
+    fn look_up(&mut self, connection: &mut Connection, kind: LookupKind) -> Result<Duration> {
         let offset = self.next_random();
         let begin = Instant::now();
         let (found, expected) = match kind {
-            Kind::Time => (list_offsets(connection, self.first_time + offset), offset),
-            Kind::MaxTimestamp => (list_offsets(connection, MAX_TIMESTAMP), self.records - 1),
-            Kind::Offset => {
+            LookupKind::Time => (list_offsets(connection, self.first_time + offset), offset),
+            LookupKind::MaxTimestamp => (list_offsets(connection, MAX_TIMESTAMP), self.records - 1),
+            LookupKind::Offset => {
                 let fetched = connection.fetch(TOPIC, 0, offset, 1);
                 ensure!(fetched.records.len() > VALUE_BYTES, "nothing at {offset}");
                 let base = i64::from_be_bytes(fetched.records[..8].try_into()?);

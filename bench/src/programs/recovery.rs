@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, now_ms};
+use crate::load::topic_fill::{BatchTemplate, now_ms};
 use crate::protocol_client::raw::Connection;
 use crate::report::{Report, seconds};
 use crate::servers::broker_process::{Broker, Setup};
@@ -33,7 +33,7 @@ fn case(setup: &Setup, report: &mut Report, partitions: usize, bytes: u64) -> Re
     let mut connection = Connection::open(&broker);
     let topics = topic_fill::topics(partitions);
     topics.iter().for_each(|(name, count)| connection.create_topic(name, *count));
-    let batches = if bytes / partitions as u64 > 1_000_000 { Batches::of(100) } else { Batches::of(10) };
+    let batches = if bytes / partitions as u64 > 1_000_000 { BatchTemplate::of(100) } else { BatchTemplate::of(10) };
     let rounds = (bytes / partitions as u64).div_ceil(batches.len() as u64);
     for _ in 0..rounds {
         let batch = batches.at(now_ms());
@@ -59,7 +59,7 @@ fn case(setup: &Setup, report: &mut Report, partitions: usize, bytes: u64) -> Re
 
 /// Restarts the broker's process on its existing data. Returns the times from the start until the broker had responded to a
 /// Metadata request, then to a fetch, and then to a produce request.
-fn first_responses(broker: &mut Broker, topic: &str, partition: i32, batches: &Batches) -> Result<[Duration; 3]> {
+fn first_responses(broker: &mut Broker, topic: &str, partition: i32, batches: &BatchTemplate) -> Result<[Duration; 3]> {
     let begin = Instant::now();
     broker.restart()?;
     let mut connection = Connection::open(broker);

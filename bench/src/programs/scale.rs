@@ -9,7 +9,7 @@ mod setup;
 
 use anyhow::Result;
 
-use crate::report::{Outputs, Report};
+use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::Setup;
 use crate::servers::measured_server::allow_descriptors;
 use setup::{Brokers, Figures};
@@ -20,7 +20,7 @@ const COLUMNS: &[&str] = &["what", "count", "server", "figure", "unit"];
 
 /// Runs the requested measurements one after the other. Each runs on Ottla and then, if requested, on Kafka, with empty data
 /// directories.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     allow_descriptors()?;
     let mut table = Figures(Report::new("scale", COLUMNS).plotted(&["what", "count", "unit"], "server", "figure"));
     let brokers = Brokers { setup, options };

@@ -1,4 +1,4 @@
-//! The program `security`: measures what logins, access rules and quotas cost a broker.
+//! The program `security`: measures what logins, ACLs and quotas cost a broker.
 
 mod acls;
 mod failed_login_timing;
@@ -11,9 +11,9 @@ use std::path::PathBuf;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use crate::report::{Outputs, Report, rounded};
+use crate::report::{Report, ReportOutputs, rounded};
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 use figure::Figure;
 
 const COLUMNS: &[&str] = &["case", "server", "unit", "median", "lowest", "highest", "of kafka", "runs"];
@@ -46,7 +46,7 @@ struct Line {
 }
 
 /// Measures all servers in turn, and returns the table of the CPU times.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let mut brokers = vec![Broker::start_beside(setup, None, "SASL_PLAINTEXT", &SETTINGS)?];
     if let Some(dist) = &options.kafka {
         brokers.push(Broker::start_beside(setup, Some(dist), "SASL_PLAINTEXT", &SETTINGS)?);
@@ -54,7 +54,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
     let mut lines = Vec::new();
     for round in 0..options.rounds {
         for broker in &brokers {
-            let server = Target::of(broker)?;
+            let server = MeasuredServer::of(broker)?;
             let mut figures = logins::measure(&server, broker.second_listener()?)?;
             figures.extend(failed_login_timing::measure(broker.second_listener()?)?);
             figures.extend(acls::measure(&server)?);
@@ -67,7 +67,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
     Ok(report(&lines, options.rounds))
 }
 
-fn add(lines: &mut Vec<Line>, server: &Target, (case, unit, figure): Figure) {
+fn add(lines: &mut Vec<Line>, server: &MeasuredServer, (case, unit, figure): Figure) {
     match lines.iter_mut().find(|line| line.case == case && line.server == server.name) {
         Some(line) => line.figures.push(figure),
         None => lines.push(Line { case, unit, server: server.name.clone(), figures: vec![figure] }),

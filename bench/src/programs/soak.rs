@@ -9,9 +9,9 @@ use serde_json::json;
 use crate::load::setup_requests::{REMOVAL, create, delete};
 use crate::load::workload::{BULK, HOT, PER_SECOND, Workload};
 use crate::load::{consumer, end_to_end_latency, producer};
-use crate::report::{Outputs, Report};
+use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &["minute", "RSS MB", "descriptors", "p50 us", "p99 us", "p99.9 us", "server CPU s"];
 const MINUTE: u64 = 60;
@@ -20,10 +20,10 @@ const MINUTE: u64 = 60;
 const BURST: Workload = Workload { requests: 2_000, ..BULK };
 
 /// Runs the load for the given number of minutes, and returns a table with a row for each of them.
-pub fn run(setup: &Setup, minutes: u64, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, minutes: u64, outputs: &ReportOutputs) -> Result<Report> {
     let mut report = Report::new("steady", COLUMNS).plotted(&[], "minute", "RSS MB");
     let broker = Broker::start(setup, &["--set", "log.segment.delete.delay.ms=0"])?;
-    let server = Target::of(&broker)?;
+    let server = MeasuredServer::of(&broker)?;
     for minute in 1..=minutes {
         let (hot, burst) = (format!("hot-{minute}"), format!("burst-{minute}"));
         create(&server, &hot)?;

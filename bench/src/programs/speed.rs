@@ -1,4 +1,4 @@
-//! The program `speed`: measures speed and CPU time. The floor (the minimal server for comparisons), Ottla and other brokers run
+//! The program `speed`: measures speed and CPU time. The floor, Ottla and other brokers run
 //! the same workloads in turn (A B C A B C ...), so that changes of the machine's speed affect all of them.
 
 mod fan_out;
@@ -16,20 +16,20 @@ use anyhow::Result;
 use crate::load::setup_requests::{REMOVAL, create, delete};
 use crate::load::warm_memory::WarmMemory;
 use crate::load::workload::{Kind, Workload};
-use crate::report::{Outputs, Report};
+use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::Setup;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 use servers::Servers;
 use summary::Results;
 
 use crate::load::{consumer, end_to_end_latency, producer, workload};
-pub use options::{Options, Placement};
+pub use options::{CpuPlacement, Options};
 
 /// The maximum time to wait until the files of a topic with thousands of partitions are removed.
 const REMOVAL_OF_MANY: Duration = Duration::from_secs(60);
 
 /// Runs the workloads that the options choose on all servers in turn, and returns the table of the results.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let _warm = WarmMemory::prepare()?;
     let servers = Servers::start(setup, options)?;
     let mut results = Results::default();
@@ -57,7 +57,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
     Ok(results.report())
 }
 
-fn run_one(server: &Target, workload: &Workload, topic: &str, results: &mut Results) -> Result<()> {
+fn run_one(server: &MeasuredServer, workload: &Workload, topic: &str, results: &mut Results) -> Result<()> {
     match workload.kind {
         Kind::Throughput { also_consumed } => {
             create(server, topic)?;

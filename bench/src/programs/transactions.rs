@@ -16,7 +16,7 @@ use crate::protocol_client::calls::{PRODUCE, base_offset, produce_request};
 use crate::protocol_client::raw::{Connection, error_name};
 use crate::report::Report;
 use crate::servers::broker_process::{Broker, PATIENCE, Setup};
-use crate::servers::measured_server::{Beside, Target};
+use crate::servers::measured_server::{ExternalBroker, MeasuredServer};
 
 const TOPIC: &str = "transactions";
 const COLUMNS: &[&str] = &["broker", "records", "written", "commits/s", "p50 ms", "p99 ms", "server CPU us each"];
@@ -25,19 +25,19 @@ const RECORD_BYTES: usize = 100;
 const END: i16 = 5;
 
 /// Measures transactions with these numbers of records, `count` of each, on Ottla and on the running brokers `beside`.
-pub fn run(setup: &Setup, sizes: &[usize], count: usize, beside: &[Beside]) -> Result<Report> {
+pub fn run(setup: &Setup, sizes: &[usize], count: usize, beside: &[ExternalBroker]) -> Result<Report> {
     let mut report =
         Report::new("transactions", COLUMNS).plotted(&["records", "written"], "broker", "server CPU us each");
     let broker = Broker::start(setup, &[])?;
-    let mut targets = vec![Target::of(&broker)?];
-    targets.extend(beside.iter().map(Target::beside));
+    let mut targets = vec![MeasuredServer::of(&broker)?];
+    targets.extend(beside.iter().map(MeasuredServer::beside));
     for target in &targets {
         target.create_topic(TOPIC, 1);
     }
     for &records in sizes {
         for in_transactions in [false, true] {
             for target in &targets {
-                let mut writer = Writer::new(target, records, in_transactions)?;
+                let mut writer = TransactionalProducer::new(target, records, in_transactions)?;
                 // A JVM is slow at first.
                 writer.write(count / 2)?;
                 let (before, begin) = (target.cpu_ns()?, Instant::now());
@@ -64,20 +64,20 @@ pub fn run(setup: &Setup, sizes: &[usize], count: usize, beside: &[Beside]) -> R
 }
 
 /// A producer that writes one batch after the other, each in a transaction of its own or all without.
-struct Writer {
+struct TransactionalProducer {
     connection: Connection,
     records: Vec<Record>,
     identity: Identity,
     transactional_id: Option<TransactionalId>,
 }
 
-impl Writer {
-    fn new(target: &Target, records: usize, in_transactions: bool) -> Result<Writer> {
+impl TransactionalProducer {
+    fn new(target: &MeasuredServer, records: usize, in_transactions: bool) -> Result<TransactionalProducer> {
         let mut connection = Connection::to(&target.address);
         let records = vec![Record::of(vec![b'x'; RECORD_BYTES]); records];
         if !in_transactions {
             let identity = connection.init_producer_id();
-            return Ok(Writer { connection, records, identity, transactional_id: None });
+            return Ok(TransactionalProducer { connection, records, identity, transactional_id: None });
         }
         let id = TransactionalId(StrBytes::from_string(format!("writer-{}", records.len())));
         let find = FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![id.0.clone()]);
@@ -95,7 +95,7 @@ impl Writer {
             }
             ensure!(Instant::now() < deadline, "no producer id: {}", error_name(response.error_code));
         };
-        Ok(Writer { connection, records, identity, transactional_id: Some(id) })
+        Ok(TransactionalProducer { connection, records, identity, transactional_id: Some(id) })
     }
 
     /// Writes `count` batches, and returns the time that each took until it was stored and committed.

@@ -12,16 +12,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 use serde_json::json;
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::end_to_end_latency;
 use crate::load::setup_requests::create;
 use crate::load::tls_certificate::Certificate;
-use crate::load::tls_connection::Encryption;
+use crate::load::tls_connection::ClientTls;
 use crate::load::workload::{HOT, PER_SECOND};
-use crate::report::{Outputs, Report, rounded};
+use crate::report::{Report, ReportOutputs, rounded};
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::{Target, allow_descriptors};
-use connection_counts::Crowd;
+use crate::servers::measured_server::{MeasuredServer, allow_descriptors};
+use connection_counts::ConnectionCounts;
 
 const COLUMNS: &[&str] =
     &["strangers", "connections", "longest s", "memory MB", "sockets left", "p50 us", "p99 us", "p99.9 us", "CPU s"];
@@ -39,13 +39,13 @@ pub struct Options {
 }
 
 /// Measures a broker without strangers, with slow ones, and with hasty ones.
-pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report> {
+pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     allow_descriptors()?;
     let certificate = Certificate::make()?;
-    let hello = Encryption::trusting(&certificate)?.first_bytes()?;
+    let hello = ClientTls::trusting(&certificate)?.first_bytes()?;
     let keystore = format!("ssl.keystore.location={}", certificate.keystore.display());
     let broker = Broker::start_beside(setup, None, "SSL", &["ssl.keystore.type=PEM", &keystore])?;
-    let (server, address) = (Target::of(&broker)?, broker.second_listener()?);
+    let (server, address) = (MeasuredServer::of(&broker)?, broker.second_listener()?);
     let period = Duration::from_secs(options.seconds);
     let mut report = Report::new("strangers", COLUMNS).plotted(&[], "strangers", "p99 us");
     for name in ["none", "slow", "hasty"] {
@@ -53,7 +53,7 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
         let (run, crowd) = beside(&server, &format!("beside-{name}"), options.seconds, || match name {
             "slow" => slow_handshakes::connect(&server, address, &hello, options.slow, period),
             "hasty" => aborted_handshakes::connect(address, &hello, options.hasty_per_second, period),
-            _ => Ok(Crowd::default()),
+            _ => Ok(ConnectionCounts::default()),
         })?;
         report.row(vec![
             json!(name),
@@ -73,11 +73,11 @@ pub fn run(setup: &Setup, options: &Options, outputs: &Outputs) -> Result<Report
 
 /// Measures the latency of other clients for `seconds` while `strangers` runs.
 fn beside(
-    server: &Target,
+    server: &MeasuredServer,
     topic: &str,
     seconds: u64,
-    strangers: impl FnOnce() -> Result<Crowd> + Send,
-) -> Result<(Run, Crowd)> {
+    strangers: impl FnOnce() -> Result<ConnectionCounts> + Send,
+) -> Result<(RunResult, ConnectionCounts)> {
     create(server, topic)?;
     thread::scope(|scope| {
         let strangers = scope.spawn(strangers);
@@ -87,7 +87,7 @@ fn beside(
 }
 
 /// Returns how many sockets the server has more than `before`, as soon as there are none, or at the latest after [`CLOSED_WITHIN`].
-fn sockets_left(server: &Target, before: usize) -> Result<usize> {
+fn sockets_left(server: &MeasuredServer, before: usize) -> Result<usize> {
     let deadline = Instant::now() + CLOSED_WITHIN;
     loop {
         let left = sockets(server)?.saturating_sub(before);
@@ -99,7 +99,7 @@ fn sockets_left(server: &Target, before: usize) -> Result<usize> {
 }
 
 /// Returns the number of sockets that the server has open.
-fn sockets(server: &Target) -> Result<usize> {
+fn sockets(server: &MeasuredServer) -> Result<usize> {
     let descriptors = fs::read_dir(format!("/proc/{}/fd", server.pid))?;
     // A descriptor may be closed meanwhile.
     let opened = descriptors.filter_map(|entry| fs::read_link(entry.ok()?.path()).ok());

@@ -12,7 +12,7 @@ const IDLE_LEAST: f64 = 0.9;
 const OBSERVATION: Duration = Duration::from_secs(5);
 
 /// The commit, the machine and its other load, recorded before the first measurement.
-pub struct Conditions {
+pub struct RunConditions {
     commit: String,
     date: String,
     cpu: String,
@@ -28,14 +28,14 @@ pub struct Conditions {
     _lock: Option<File>,
 }
 
-impl Conditions {
+impl RunConditions {
     /// Records the commit, the date, the machine and its load, which is observed for five seconds.
-    pub fn observe() -> Conditions {
+    pub fn observe() -> RunConditions {
         let lock = File::create(std::env::temp_dir().join("ottla-bench.lock")).ok();
         let is_alone = lock.as_ref().is_some_and(|file| flock(file, FlockOperation::NonBlockingLockExclusive).is_ok());
         let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
         let (cpu, memory) = (read("/proc/cpuinfo"), read("/proc/meminfo"));
-        let conditions = Conditions {
+        let conditions = RunConditions {
             commit: commit(),
             date: output_of("date", &["-u", "+%Y-%m-%dT%H:%M:%SZ"]).unwrap_or_else(|| "unknown".to_owned()),
             // All cores of the machine count, not only those that this process may use.

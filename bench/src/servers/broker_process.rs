@@ -27,7 +27,7 @@ pub struct Setup {
 }
 
 /// The program to start as a broker: Ottla or Apache Kafka.
-enum Launch {
+enum BrokerKind {
     /// The path of the `ottla` binary, and additional options of its command line.
     Ottla(PathBuf, Vec<String>),
     /// The directory of the unpacked Apache Kafka to start.
@@ -37,7 +37,7 @@ enum Launch {
 /// A broker that a benchmark starts. Its port stays the same after a restart. When the value is dropped, the process is killed
 /// and the data removed.
 pub struct Broker {
-    launch: Launch,
+    launch: BrokerKind,
     bootstrap: String,
     /// The protocol and the address, `HOST:PORT`, of the listener beside the unencrypted one; `None` if there is no other.
     second: Option<(&'static str, String)>,
@@ -50,7 +50,7 @@ impl Broker {
     /// line.
     pub fn start(setup: &Setup, options: &[&str]) -> Result<Broker> {
         let options = options.iter().map(|&option| option.to_owned()).collect();
-        let mut broker = Broker::new(setup, Launch::Ottla(setup.ottla.clone(), options))?;
+        let mut broker = Broker::new(setup, BrokerKind::Ottla(setup.ottla.clone(), options))?;
         broker.restart()?;
         Ok(broker)
     }
@@ -67,7 +67,7 @@ impl Broker {
         let controllers = (0..count).map(|_| free_address()).collect::<Result<Vec<_>>>()?;
         let mut nodes = Vec::with_capacity(count);
         for id in 1..=count {
-            let mut node = Broker::new(setup, Launch::Kafka(dist.to_owned()))?;
+            let mut node = Broker::new(setup, BrokerKind::Kafka(dist.to_owned()))?;
             apache_kafka::format(dist, node.home.path(), &node.listeners(), id, &controllers, settings)?;
             node.spawn()?;
             nodes.push(node);
@@ -86,10 +86,10 @@ impl Broker {
         settings: &[&str],
     ) -> Result<Broker> {
         let launch = match kafka {
-            Some(dist) => Launch::Kafka(dist.to_owned()),
+            Some(dist) => BrokerKind::Kafka(dist.to_owned()),
             None => {
                 let options = settings.iter().flat_map(|setting| ["--set".to_owned(), (*setting).to_owned()]);
-                Launch::Ottla(setup.ottla.clone(), options.collect())
+                BrokerKind::Ottla(setup.ottla.clone(), options.collect())
             }
         };
         let mut broker = Broker::new(setup, launch)?;
@@ -107,7 +107,7 @@ impl Broker {
         format!("PLAINTEXT://{}{}", self.bootstrap, second.collect::<String>())
     }
 
-    fn new(setup: &Setup, launch: Launch) -> Result<Broker> {
+    fn new(setup: &Setup, launch: BrokerKind) -> Result<Broker> {
         // Kafka runs in its own directory and needs absolute paths.
         let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
         Ok(Broker { launch, bootstrap: free_address()?, second: None, process: None, home })
@@ -116,8 +116,8 @@ impl Broker {
     /// Returns the broker's name for the tables, `ottla` or `kafka`.
     pub fn name(&self) -> &'static str {
         match self.launch {
-            Launch::Ottla(..) => "ottla",
-            Launch::Kafka(_) => "kafka",
+            BrokerKind::Ottla(..) => "ottla",
+            BrokerKind::Kafka(_) => "kafka",
         }
     }
 
@@ -125,13 +125,13 @@ impl Broker {
     pub fn spawn(&mut self) -> Result<()> {
         let stderr = File::create(self.home.path().join("stderr"))?;
         let (mut command, stdout) = match &self.launch {
-            Launch::Ottla(binary, options) => {
+            BrokerKind::Ottla(binary, options) => {
                 let mut command = Command::new(binary);
                 command.args(["serve", "--data"]).arg(self.data()).args(options);
                 command.args(["--set", &format!("listeners={}", self.listeners())]);
                 (command, Stdio::piped())
             }
-            Launch::Kafka(dist) => {
+            BrokerKind::Kafka(dist) => {
                 (apache_kafka::command(dist, self.home.path()), File::create(self.home.path().join("stdout"))?.into())
             }
         };
@@ -198,7 +198,7 @@ impl Broker {
     pub fn stop(&mut self) -> Result<Duration> {
         let begin = Instant::now();
         let mut child = self.process.take().context("the broker runs")?;
-        let signal = if matches!(self.launch, Launch::Kafka(_)) { Signal::TERM } else { Signal::INT };
+        let signal = if matches!(self.launch, BrokerKind::Kafka(_)) { Signal::TERM } else { Signal::INT };
         kill_process(Pid::from_child(&child), signal)?;
         let status = child.wait()?;
         // A JVM returns the number of the signal even after a clean stop.
@@ -218,7 +218,7 @@ impl Broker {
 
     /// Returns the address of the broker's Prometheus metrics as `HOST:PORT`; `None` if it serves none.
     pub fn metrics(&self) -> Option<String> {
-        let Launch::Ottla(_, options) = &self.launch else { return None };
+        let BrokerKind::Ottla(_, options) = &self.launch else { return None };
         options.iter().skip_while(|option| *option != "--metrics").nth(1).cloned()
     }
 

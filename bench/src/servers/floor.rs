@@ -16,7 +16,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use rustix::event::epoll;
 
-use connection::{Connection, Progress};
+use connection::{Connection, ConnectionState};
 use log::Log;
 
 const LISTENER: u64 = u64::MAX;
@@ -74,7 +74,7 @@ impl Floor {
 
     fn handle(&mut self, id: usize, flags: epoll::EventFlags) -> Result<()> {
         let Some(connection) = self.connections[id].as_mut() else { return Ok(()) };
-        let mut progress = Progress::Idle;
+        let mut progress = ConnectionState::Idle;
         if flags.contains(epoll::EventFlags::OUT) {
             progress = connection.flush(&self.log)?;
         }
@@ -98,14 +98,14 @@ impl Floor {
         Ok(())
     }
 
-    fn follow(&mut self, id: usize, progress: Progress) -> Result<()> {
+    fn follow(&mut self, id: usize, progress: ConnectionState) -> Result<()> {
         let Some(connection) = self.connections[id].as_mut() else { return Ok(()) };
         match progress {
-            Progress::Closed => self.connections[id] = None,
-            Progress::Blocked => interest(&self.epoll, connection, id, true)?,
-            Progress::Waiting | Progress::Idle => interest(&self.epoll, connection, id, false)?,
+            ConnectionState::Closed => self.connections[id] = None,
+            ConnectionState::Blocked => interest(&self.epoll, connection, id, true)?,
+            ConnectionState::Waiting | ConnectionState::Idle => interest(&self.epoll, connection, id, false)?,
         }
-        if matches!(progress, Progress::Waiting) {
+        if matches!(progress, ConnectionState::Waiting) {
             self.waiting.push(id);
         }
         Ok(())

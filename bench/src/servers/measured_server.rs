@@ -1,11 +1,11 @@
-//! The address and process of a measured server, which may be Ottla, the floor (the minimal server for comparisons) or another
+//! The address and process of a measured server, which may be Ottla, the floor or another
 //! broker.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::str::FromStr;
-use std::thread::park_timeout;
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
@@ -20,24 +20,24 @@ use crate::protocol_client::raw::{Connection, error_name};
 
 /// A broker that is already running on this machine and is measured too, given as `NAME=HOST:PORT=PID`.
 #[derive(Clone, Debug)]
-pub struct Beside {
+pub struct ExternalBroker {
     name: String,
     address: String,
     pid: u32,
 }
 
-impl FromStr for Beside {
+impl FromStr for ExternalBroker {
     type Err = anyhow::Error;
 
-    fn from_str(text: &str) -> Result<Beside> {
+    fn from_str(text: &str) -> Result<ExternalBroker> {
         let mut parts = text.splitn(3, '=');
         let mut part = || parts.next().context("NAME=HOST:PORT=PID is expected");
-        Ok(Beside { name: part()?.to_owned(), address: part()?.to_owned(), pid: part()?.parse()? })
+        Ok(ExternalBroker { name: part()?.to_owned(), address: part()?.to_owned(), pid: part()?.parse()? })
     }
 }
 
 /// A server that a benchmark measures, with its address and its process id.
-pub struct Target {
+pub struct MeasuredServer {
     /// The name of the server in the tables.
     pub name: String,
     /// The address of the server as `HOST:PORT`.
@@ -48,10 +48,10 @@ pub struct Target {
     pub metrics: Option<String>,
 }
 
-impl Target {
+impl MeasuredServer {
     /// Returns the name, the address and the process id of a broker that this program started, as the benchmarks need them.
-    pub fn of(broker: &Broker) -> Result<Target> {
-        Ok(Target {
+    pub fn of(broker: &Broker) -> Result<MeasuredServer> {
+        Ok(MeasuredServer {
             name: broker.name().to_owned(),
             address: broker.bootstrap().to_owned(),
             pid: broker.pid()?,
@@ -61,11 +61,11 @@ impl Target {
 
     /// Returns the target for a broker that was running before the benchmark started, and that the user has named on the command
     /// line.
-    pub fn beside(beside: &Beside) -> Target {
-        Target { name: beside.name.clone(), address: beside.address.clone(), pid: beside.pid, metrics: None }
+    pub fn beside(beside: &ExternalBroker) -> MeasuredServer {
+        MeasuredServer { name: beside.name.clone(), address: beside.address.clone(), pid: beside.pid, metrics: None }
     }
 
-    /// Returns whether the server is the floor, the minimal server for comparisons, which has one partition and accepts few
+    /// Returns whether the server is the floor which has one partition and accepts few
     /// versions.
     pub fn is_floor(&self) -> bool {
         self.name == "floor"
@@ -139,7 +139,7 @@ impl Target {
         let begin = Instant::now();
         let (mut before, mut checks) = (self.cpu_ns()?, 0);
         while checks < CHECKS && begin.elapsed() < longest {
-            park_timeout(INTERVAL);
+            sleep(INTERVAL);
             let now = self.cpu_ns()?;
             let is_idle = now.saturating_sub(std::mem::replace(&mut before, now)) < IDLE_NS_MAX;
             checks = if is_idle { checks + 1 } else { 0 };

@@ -190,14 +190,14 @@ structs! {
     push_telemetry::PushTelemetryResponse { throttle_time_ms, error_code }
 }
 
-/// Generates a request without the extensions of Ottla, because the oracle (`kafka-protocol`) lacks them.
+/// Generates a request without the extensions of Ottla, because `kafka-protocol` lacks them.
 impl Generate for describe_log_dirs::DescribeLogDirsRequest<'static> {
     fn generate(random: &mut Random, version: i16) -> Self {
         Self { topics: Generate::generate(random, version), ..Self::default() }
     }
 }
 
-/// Generates a partition without the extensions of Ottla, because the oracle (`kafka-protocol`) lacks them.
+/// Generates a partition without the extensions of Ottla, because `kafka-protocol` lacks them.
 impl Generate for describe_log_dirs::DescribeLogDirsPartition<'static> {
     fn generate(random: &mut Random, version: i16) -> Self {
         Self {

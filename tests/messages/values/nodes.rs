@@ -121,7 +121,7 @@ structs! {
     }
 }
 
-/// Generates a request without the extension of Ottla, because the oracle (`kafka-protocol`) lacks it.
+/// Generates a request without the extension of Ottla, because `kafka-protocol` lacks it.
 impl Generate for broker_registration::BrokerRegistrationRequest<'static> {
     fn generate(random: &mut Random, version: i16) -> Self {
         Self {

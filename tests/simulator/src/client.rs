@@ -15,9 +15,9 @@ use metadata::decide::{
 use metadata::{Image, Intent, Refusal, Reply};
 use record::{Offset, Uuid};
 
-use crate::client::transactional_producers::Transactions;
+use crate::client::transactional_producers::TransactionalProducers;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{Keyed, NewRecord, Node, Packet, RecordContent, Request, Response};
+use crate::network::packet::{KeyedRecord, MachineId, NewRecord, Packet, RecordContent, Request, Response};
 use crate::node::preformed_cluster::CONTROLLERS;
 use crate::topic_settings::{DURABLE, is_compacted, is_durable};
 
@@ -31,17 +31,17 @@ const CACHED: char = 'c';
 /// The client with its ledger.
 #[derive(Debug, Default)]
 pub(crate) struct Client {
-    calls: u64,
+    request_ids: u64,
     /// The controller to which the next request goes.
-    target: Node,
+    target: MachineId,
     /// The requests without a response. A lost one may have taken effect.
-    open: BTreeMap<u64, Wish>,
-    topics: BTreeMap<String, Fate>,
+    open: BTreeMap<u64, PendingRequest>,
+    topics: BTreeMap<String, TopicStatus>,
     /// The first ids of the blocks of producer ids that were answered.
     blocks: BTreeSet<i64>,
     /// The confirmed records without a key: their partitions, offsets and values.
     records: Vec<(PartitionKey, Offset, u64)>,
-    pub(crate) transactions: Transactions,
+    pub(crate) transactions: TransactionalProducers,
     /// The number of changes that controllers have confirmed.
     pub(crate) confirmed: u64,
     /// The number of records that brokers have confirmed.
@@ -49,7 +49,7 @@ pub(crate) struct Client {
 }
 
 #[derive(Clone, Debug)]
-enum Wish {
+enum PendingRequest {
     Create(String),
     Delete(String),
     ProducerIds,
@@ -59,20 +59,20 @@ enum Wish {
 
 /// The answers that the client got about a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum TopicStatus {
     /// The creation was requested, but not confirmed.
     Unknown,
     Created(Uuid),
     /// The deletion was requested, so that the topic may exist or not.
-    Doomed,
+    MaybeDeleted,
     Deleted,
 }
 
 impl Client {
     /// Returns the next request and its receiver; `None` if there is nothing sensible to ask for. With `makes_mistakes` the client
     /// also removes running brokers from the cluster.
-    pub(crate) fn ask(&mut self, rng: &Rng, image: &Image, makes_mistakes: bool) -> Option<(Node, Packet)> {
-        let (wish, request) = match rng.below(100) {
+    pub(crate) fn ask(&mut self, rng: &Rng, image: &Image, makes_mistakes: bool) -> Option<(MachineId, Packet)> {
+        let (pending, request) = match rng.below(100) {
             0..25 => self.create(rng, &[1, 2, 3, 3]),
             25..35 => self.delete(rng)?,
             35..50 => allocate(rng, image)?,
@@ -82,46 +82,46 @@ impl Client {
         if !CONTROLLERS.contains(&self.target) {
             self.target = 1;
         }
-        Some((self.target, self.send(wish, Request::Controller(ControllerRequest::Change(request)))))
+        Some((self.target, self.send(pending, Request::Controller(ControllerRequest::Change(request)))))
     }
 
     /// Returns the next request for a cluster that an operator looks after. Its topics stay few, and survive the loss of a disk.
     pub(crate) fn ask_modestly(&mut self, rng: &Rng, image: &Image) -> Option<Packet> {
-        let (wish, request) = match rng.below(100) {
+        let (pending, request) = match rng.below(100) {
             0..8 if image.topics().len() < TOPICS_MAX => self.create(rng, &[2, 3, 3]),
             8..11 => self.delete(rng)?,
             11..25 => allocate(rng, image)?,
             _ => return None,
         };
-        Some(self.send(wish, Request::Controller(ControllerRequest::Change(request))))
+        Some(self.send(pending, Request::Controller(ControllerRequest::Change(request))))
     }
 
-    fn send(&mut self, wish: Wish, request: Request) -> Packet {
-        self.calls += 1;
-        self.open.insert(self.calls, wish);
-        Packet::Request(self.calls, request)
+    fn send(&mut self, pending: PendingRequest, request: Request) -> Packet {
+        self.request_ids += 1;
+        self.open.insert(self.request_ids, pending);
+        Packet::Request(self.request_ids, request)
     }
 
-    fn create(&mut self, rng: &Rng, factors: &[i16]) -> (Wish, Intent) {
+    fn create(&mut self, rng: &Rng, factors: &[i16]) -> (PendingRequest, Intent) {
         let replication_factor = factors[rng.below(factors.len() as u64) as usize];
         // A single replica needs its disk.
         let is_durable = replication_factor == 1 || rng.below(2) == 0;
-        let name = format!("{}{}", if is_durable { DURABLE } else { CACHED }, self.calls);
-        self.topics.insert(name.clone(), Fate::Unknown);
+        let name = format!("{}{}", if is_durable { DURABLE } else { CACHED }, self.request_ids);
+        self.topics.insert(name.clone(), TopicStatus::Unknown);
         let intent = creation(rng, &name, 1 + rng.below(3) as i32, replication_factor);
-        (Wish::Create(name), Intent::CreateTopics(intent))
+        (PendingRequest::Create(name), Intent::CreateTopics(intent))
     }
 
-    fn delete(&mut self, rng: &Rng) -> Option<(Wish, Intent)> {
-        let (name, _) = any(rng, self.topics.iter().filter(|(_, fate)| matches!(fate, Fate::Created(_))))?;
+    fn delete(&mut self, rng: &Rng) -> Option<(PendingRequest, Intent)> {
+        let (name, _) = any(rng, self.topics.iter().filter(|(_, status)| matches!(status, TopicStatus::Created(_))))?;
         let name = name.clone();
-        self.topics.insert(name.clone(), Fate::Doomed);
+        self.topics.insert(name.clone(), TopicStatus::MaybeDeleted);
         let selector = TopicSelector { name: Some(name.clone()), id: Uuid::ZERO };
-        Some((Wish::Delete(name), Intent::DeleteTopics(DeleteTopics { topics: vec![selector] })))
+        Some((PendingRequest::Delete(name), Intent::DeleteTopics(DeleteTopics { topics: vec![selector] })))
     }
 
     /// Returns a record for one of the first partitions, and its receiver; `None` if the partition has no leader.
-    pub(crate) fn write(&mut self, rng: &Rng, image: &Image) -> Option<(Node, Packet)> {
+    pub(crate) fn write(&mut self, rng: &Rng, image: &Image) -> Option<(MachineId, Packet)> {
         let plain = image.topics().iter().filter(|topic| !is_compacted(&topic.name));
         let busy = plain.enumerate().filter(|(at, topic)| *at < BUSY_TOPICS || topic.name.contains('.'));
         let (_, topic) = any(rng, busy)?;
@@ -130,7 +130,7 @@ impl Client {
     }
 
     /// Returns a record or a marker for a compacted topic, and its receiver; `None` if the partition has no leader.
-    pub(crate) fn write_keyed(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(Node, Packet)> {
+    pub(crate) fn write_keyed(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(MachineId, Packet)> {
         let (key, record) = self.transactions.next(rng, image, now)?;
         self.write_to(image, key, RecordContent::Keyed(record))
     }
@@ -141,49 +141,53 @@ impl Client {
         image: &Image,
         key: PartitionKey,
         content: RecordContent,
-    ) -> Option<(Node, Packet)> {
+    ) -> Option<(MachineId, Packet)> {
         let leader = image.broker(image.topic_by_id(key.0)?.partition(key.1)?.leader?)?;
         let record = NewRecord { partition: key, content };
-        Some((Node::from(leader.endpoints[0].port), self.send(Wish::Write(record), Request::Produce(record))))
+        Some((
+            MachineId::from(leader.endpoints[0].port),
+            self.send(PendingRequest::Write(record), Request::Produce(record)),
+        ))
     }
 
     /// Takes the response to a request.
     pub(crate) fn receive(&mut self, id: u64, response: &Response) -> Result<(), Violation> {
-        let Some(wish) = self.open.remove(&id) else { return Ok(()) };
-        match (wish, response) {
-            (Wish::Write(record), Response::Produce(Some(offset))) => {
+        // The operator's requests and abandoned writes have no entry.
+        let Some(pending) = self.open.remove(&id) else { return Ok(()) };
+        match (pending, response) {
+            (PendingRequest::Write(record), Response::Produce(Some(offset))) => {
                 self.written += 1;
                 match record.content {
                     RecordContent::Plain(value) => self.records.push((record.partition, *offset, value)),
-                    RecordContent::Keyed(Keyed::Marker(producer, _)) => self.transactions.ended(producer),
+                    RecordContent::Keyed(KeyedRecord::Marker(producer, _)) => self.transactions.ended(producer),
                     RecordContent::Keyed(_) => {}
                 }
             }
             (_, Response::Controller(Err(Refused::NotController))) => self.target = self.target % 3 + 1,
-            (wish, Response::Controller(Ok(Answer::Change(reply)))) => self.confirm(&wish, reply)?,
+            (pending, Response::Controller(Ok(Answer::Change(reply)))) => self.confirm(&pending, reply)?,
             _ => {}
         }
         Ok(())
     }
 
-    fn confirm(&mut self, wish: &Wish, reply: &Reply) -> Result<(), Violation> {
+    fn confirm(&mut self, pending: &PendingRequest, reply: &Reply) -> Result<(), Violation> {
         self.confirmed += 1;
-        match (wish, reply) {
-            (Wish::Create(name), Reply::CreateTopics(results)) => match &results[0].result {
-                Ok(created) => drop(self.topics.insert(name.clone(), Fate::Created(created.id))),
+        match (pending, reply) {
+            (PendingRequest::Create(name), Reply::CreateTopics(results)) => match &results[0].result {
+                Ok(created) => drop(self.topics.insert(name.clone(), TopicStatus::Created(created.id))),
                 Err(Refusal::TopicAlreadyExists(_)) => {
                     return Err(Violation(format!("the topic {name} was created twice for one request")));
                 }
                 // No broker could take the partitions.
                 Err(_) => drop(self.topics.remove(name)),
             },
-            (Wish::Delete(name), Reply::DeleteTopics(results)) => match &results[0].result {
-                Ok(_) => drop(self.topics.insert(name.clone(), Fate::Deleted)),
+            (PendingRequest::Delete(name), Reply::DeleteTopics(results)) => match &results[0].result {
+                Ok(_) => drop(self.topics.insert(name.clone(), TopicStatus::Deleted)),
                 Err(refusal) => {
                     return Err(Violation(format!("the topic {name} was lost before its deletion: {refusal}")));
                 }
             },
-            (Wish::ProducerIds, Reply::AllocateProducerIds(block)) if !self.blocks.insert(block.first.0) => {
+            (PendingRequest::ProducerIds, Reply::AllocateProducerIds(block)) if !self.blocks.insert(block.first.0) => {
                 return Err(Violation(format!("the producer ids from {} on were given away twice", block.first)));
             }
             _ => {}
@@ -193,13 +197,13 @@ impl Client {
 
     /// Checks that the final metadata agree with all answers.
     pub(crate) fn check_topics(&self, image: &Image) -> Result<(), Violation> {
-        for (name, fate) in &self.topics {
+        for (name, status) in &self.topics {
             let found = image.topic(name).map(|topic| topic.id);
-            match fate {
-                Fate::Created(id) if found != Some(*id) => {
+            match status {
+                TopicStatus::Created(id) if found != Some(*id) => {
                     return Err(Violation(format!("the topic {name} was confirmed, but is lost")));
                 }
-                Fate::Deleted if found.is_some() => {
+                TopicStatus::Deleted if found.is_some() => {
                     return Err(Violation(format!("the deletion of the topic {name} was confirmed, but is lost")));
                 }
                 _ => {}
@@ -223,12 +227,12 @@ impl Client {
 
     /// Stops waiting for the responses to the records written so far.
     pub(crate) fn abandon_writes(&mut self) {
-        self.open.retain(|_, wish| !matches!(wish, Wish::Write(_)));
+        self.open.retain(|_, pending| !matches!(pending, PendingRequest::Write(_)));
     }
 
     /// Forgets all answers of controllers, because one continues alone and may lack decisions.
     pub(crate) fn forget_decisions(&mut self) {
-        self.open.retain(|_, wish| matches!(wish, Wish::Write(_)));
+        self.open.retain(|_, pending| matches!(pending, PendingRequest::Write(_)));
         self.topics.clear();
         self.blocks.clear();
     }
@@ -252,20 +256,20 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
 }
 
 /// Requests a block of producer ids for a broker.
-fn allocate(rng: &Rng, image: &Image) -> Option<(Wish, Intent)> {
+fn allocate(rng: &Rng, image: &Image) -> Option<(PendingRequest, Intent)> {
     let broker = any(rng, image.brokers())?;
     let intent = AllocateProducerIds { broker: broker.id, broker_epoch: broker.epoch };
-    Some((Wish::ProducerIds, Intent::AllocateProducerIds(intent)))
+    Some((PendingRequest::ProducerIds, Intent::AllocateProducerIds(intent)))
 }
 
 /// Removes a running broker without partitions from the cluster, as an operator may do by mistake.
-fn unregister(image: &Image) -> Option<(Wish, Intent)> {
+fn unregister(image: &Image) -> Option<(PendingRequest, Intent)> {
     let has_partitions = |id| {
         let mut partitions = image.topics().iter().flat_map(|topic| topic.partitions());
         partitions.any(|(_, partition)| partition.replicas.contains(&id))
     };
     let broker = image.brokers().find(|broker| !broker.fenced && !has_partitions(broker.id))?;
-    Some((Wish::Unregister, Intent::UnregisterBroker(UnregisterBroker { id: broker.id })))
+    Some((PendingRequest::Unregister, Intent::UnregisterBroker(UnregisterBroker { id: broker.id })))
 }
 
 /// Returns one of `items`, or `None` if there are none.

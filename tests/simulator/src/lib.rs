@@ -1,6 +1,6 @@
 //! Simulates clusters in virtual time. One seed decides everything that happens.
 //!
-//! The controllers, the observers, the lives of the brokers, the partitions with their logs, and the followers are the real ones;
+//! The controllers, the observers, the broker lifecycles, the partitions with their logs, and the followers are the real ones;
 //! machines, disks, clocks and the network are simulated.
 //!
 //! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and stop in
@@ -26,7 +26,7 @@
 //! * all replicas are in sync, have every acknowledged record, and take new ones;
 //! * a broker that is then killed for good is fenced.
 //!
-//! [`Rule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must lead to a violation.
+//! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must lead to a violation.
 //! [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
 #![forbid(unsafe_code)]
@@ -42,20 +42,20 @@ mod topic_settings;
 mod world;
 
 pub use invariants::violation::Violation;
-pub use protocol_rules::{Rule, without};
+pub use protocol_rules::{ProtocolRule, without};
 pub use record::planted::{Bug, with};
-pub use report::Report;
+pub use report::SimulationReport;
 pub use scenarios::operation::Operation;
 pub use scenarios::random_faults::CHAOS;
 
 use scenarios::{operated_cluster, random_faults};
 
 /// Simulates one cluster. Equal seeds give equal results.
-pub fn simulate(seed: u64) -> Result<Report, Violation> {
+pub fn simulate(seed: u64) -> Result<SimulationReport, Violation> {
     random_faults::simulate(seed)
 }
 
 /// Simulates one cluster that an operator founds and looks after. The seed chooses the operations, unless all are to be `only` one.
-pub fn operate(seed: u64, only: Option<Operation>) -> Result<Report, Violation> {
+pub fn operate(seed: u64, only: Option<Operation>) -> Result<SimulationReport, Violation> {
     operated_cluster::simulate(seed, only)
 }

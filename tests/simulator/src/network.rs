@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use host::Rng;
 
-use crate::network::packet::{CLIENT, Node, Packet, Request, Response};
+use crate::network::packet::{CLIENT, MachineId, Packet, Request, Response};
 
 /// The state of all links between nodes.
 #[derive(Debug)]
 pub(crate) struct Network {
     /// The links that lose everything, as sender and receiver.
-    pub(crate) cut: BTreeSet<(Node, Node)>,
+    pub(crate) cut: BTreeSet<(MachineId, MachineId)>,
     /// The share of lost messages, in percent.
     pub(crate) loss: u64,
     /// The share of messages of the quorum that arrive twice, in percent. Requests and responses travel over TCP.
@@ -24,16 +24,16 @@ pub(crate) struct Network {
 
 impl Default for Network {
     fn default() -> Network {
-        Network { cut: BTreeSet::new(), loss: 0, duplicates: 0, delay: CALM }
+        Network { cut: BTreeSet::new(), loss: 0, duplicates: 0, delay: CALM_DELAY }
     }
 }
 
 /// The longest time that a message needs without faults.
-const CALM: Duration = Duration::from_millis(2);
+const CALM_DELAY: Duration = Duration::from_millis(2);
 
 impl Network {
     /// Returns the times that the copies of a message need; none if the message is lost.
-    pub(crate) fn delays(&self, rng: &Rng, from: Node, to: Node, packet: &Packet) -> Vec<Duration> {
+    pub(crate) fn delays(&self, rng: &Rng, from: MachineId, to: MachineId, packet: &Packet) -> Vec<Duration> {
         if from == to {
             return vec![Duration::ZERO];
         }
@@ -49,27 +49,27 @@ impl Network {
 
 /// The faults that hit one kind of messages, as a proxy or a firewall between the nodes causes them.
 #[derive(Debug, Default)]
-pub(crate) struct Filters {
+pub(crate) struct PacketFilters {
     /// The nodes whose fetches of partitions are lost.
-    pub(crate) silent_followers: BTreeSet<Node>,
+    pub(crate) silent_followers: BTreeSet<MachineId>,
     /// The nodes whose probes a firewall refuses, although they run.
-    pub(crate) refusing: BTreeSet<Node>,
+    pub(crate) refusing: BTreeSet<MachineId>,
     /// The nodes whose registrations are lost, so that only their controllers work.
-    pub(crate) unregistered: BTreeSet<Node>,
+    pub(crate) unregistered: BTreeSet<MachineId>,
     /// `true` while all messages between the members of the quorum are lost.
     pub(crate) cuts_quorum: bool,
     /// `true` if requests to change in-sync sets arrive once more, seconds later.
     pub(crate) repeats_alterations: bool,
     /// The requests to change in-sync sets that are held back, with their senders and receivers; `None` if they pass.
-    pub(crate) held: Option<Vec<(Node, Node, Packet)>>,
+    pub(crate) held: Option<Vec<(MachineId, MachineId, Packet)>>,
 }
 
 /// The longest time after which a repeated request arrives, in milliseconds.
 const REPEAT_MS: u64 = 12_000;
 
-impl Filters {
+impl PacketFilters {
     /// Returns a message from `from` as it arrives.
-    pub(crate) fn rewrite(&self, from: Node, packet: Packet) -> Packet {
+    pub(crate) fn rewrite(&self, from: MachineId, packet: Packet) -> Packet {
         match packet {
             Packet::Response(id, Response::Probe(_)) if self.refusing.contains(&from) => {
                 Packet::Response(id, Response::Probe(false))
@@ -79,7 +79,13 @@ impl Filters {
     }
 
     /// Changes the times that the copies of a message need.
-    pub(crate) fn apply(&mut self, rng: &Rng, (from, to): (Node, Node), packet: &Packet, delays: &mut Vec<Duration>) {
+    pub(crate) fn apply(
+        &mut self,
+        rng: &Rng,
+        (from, to): (MachineId, MachineId),
+        packet: &Packet,
+        delays: &mut Vec<Duration>,
+    ) {
         match packet {
             Packet::Quorum(_) if self.cuts_quorum => delays.clear(),
             Packet::Request(_, Request::Replicate(_)) if self.silent_followers.contains(&from) => delays.clear(),

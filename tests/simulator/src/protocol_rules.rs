@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 /// A rule that nodes follow. Each one is needed: without it, some seed ends with a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rule {
+pub enum ProtocolRule {
     /// A node syncs votes, decisions and records before it promises them to others.
     PromisesAreOnDisk,
     /// A decision is answered when a majority has it, not when the active controller has taken it.
@@ -33,35 +33,35 @@ pub enum Rule {
     TicksWaitForNoRequest,
 }
 
-impl Rule {
+impl ProtocolRule {
     /// All rules, in the order in which they are described.
-    pub const ALL: [Rule; 13] = [
-        Rule::PromisesAreOnDisk,
-        Rule::AnswersFollowTheCommit,
-        Rule::OnlyTheActiveControllerServesTheLog,
-        Rule::LogsAreJudgedAfterTheOwnRegistration,
-        Rule::EachProcessRegistersAnew,
-        Rule::ALostDirectoryMakesANewMember,
-        Rule::SilentBrokersAreFenced,
-        Rule::ForgottenBrokersRegisterAgain,
-        Rule::AcknowledgementsWaitForReplicas,
-        Rule::TooFewReplicasCommitNothing,
-        Rule::CrashedReplicasAreNotEligible,
-        Rule::EpochsDecideTruncation,
-        Rule::TicksWaitForNoRequest,
+    pub const ALL: [ProtocolRule; 13] = [
+        ProtocolRule::PromisesAreOnDisk,
+        ProtocolRule::AnswersFollowTheCommit,
+        ProtocolRule::OnlyTheActiveControllerServesTheLog,
+        ProtocolRule::LogsAreJudgedAfterTheOwnRegistration,
+        ProtocolRule::EachProcessRegistersAnew,
+        ProtocolRule::ALostDirectoryMakesANewMember,
+        ProtocolRule::SilentBrokersAreFenced,
+        ProtocolRule::ForgottenBrokersRegisterAgain,
+        ProtocolRule::AcknowledgementsWaitForReplicas,
+        ProtocolRule::TooFewReplicasCommitNothing,
+        ProtocolRule::CrashedReplicasAreNotEligible,
+        ProtocolRule::EpochsDecideTruncation,
+        ProtocolRule::TicksWaitForNoRequest,
     ];
 }
 
 thread_local! {
-    static BROKEN: Cell<Option<Rule>> = const { Cell::new(None) };
+    static BROKEN: Cell<Option<ProtocolRule>> = const { Cell::new(None) };
 }
 
-pub(crate) fn is_broken(rule: Rule) -> bool {
+pub(crate) fn is_broken(rule: ProtocolRule) -> bool {
     BROKEN.get() == Some(rule)
 }
 
 /// Runs `simulation` in this thread while its nodes break `rule`.
-pub fn without<T>(rule: Rule, simulation: impl FnOnce() -> T) -> T {
+pub fn without<T>(rule: ProtocolRule, simulation: impl FnOnce() -> T) -> T {
     BROKEN.set(Some(rule));
     let outcome = simulation();
     BROKEN.set(None);

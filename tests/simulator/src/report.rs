@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The faults of one or more simulations, and what their clusters achieved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Report {
+pub struct SimulationReport {
     faults: BTreeMap<String, u64>,
     /// The virtual time that the simulations lasted.
     pub duration: Duration,
@@ -22,7 +22,7 @@ pub struct Report {
     pub damaged: u64,
 }
 
-impl Report {
+impl SimulationReport {
     pub(crate) fn count(&mut self, fault: impl Into<String>) {
         *self.faults.entry(fault.into()).or_default() += 1;
     }
@@ -33,7 +33,7 @@ impl Report {
     }
 
     /// Adds the numbers of another simulation.
-    pub fn add(&mut self, other: &Report) {
+    pub fn add(&mut self, other: &SimulationReport) {
         other.faults.iter().for_each(|(fault, count)| *self.faults.entry(fault.clone()).or_default() += count);
         self.duration += other.duration;
         self.epochs += other.epochs;
@@ -44,7 +44,7 @@ impl Report {
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for SimulationReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:>10} virtual seconds", self.duration.as_secs())?;
         writeln!(f, "{:>10} elections of an active controller", self.epochs)?;

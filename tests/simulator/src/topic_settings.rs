@@ -7,7 +7,7 @@ use metadata::Topic;
 use storage::CompactionRules;
 
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 /// The number of replicas that must be in sync before records are committed (`min.insync.replicas`).
 pub(crate) const MIN_IN_SYNC: u32 = 2;
@@ -32,7 +32,7 @@ pub(crate) const DURABLE: char = 'd';
 /// Returns the settings of a topic. Segments are small, so that logs roll and are compacted within a simulation.
 pub(crate) fn topic_config(topic: &Topic) -> TopicConfig {
     let min_insync_replicas =
-        if protocol_rules::is_broken(Rule::TooFewReplicasCommitNothing) { 1 } else { MIN_IN_SYNC };
+        if protocol_rules::is_broken(ProtocolRule::TooFewReplicasCommitNothing) { 1 } else { MIN_IN_SYNC };
     let (compacts, defaults) = (is_compacted(&topic.name), TopicConfig::default());
     let mut cleanup = defaults.cleanup;
     (cleanup.deletes, cleanup.compacts) = (!compacts, compacts);

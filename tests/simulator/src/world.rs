@@ -16,18 +16,18 @@ use metadata::Image;
 use record::Uuid;
 
 use crate::client::Client;
-use crate::invariants::committed_records::{Committed, describe};
-use crate::invariants::metadata_history::Truth;
-use crate::invariants::unclean_stops::{Loss, Stops};
+use crate::invariants::committed_records::{CommittedRecords, describe};
+use crate::invariants::metadata_history::MetadataHistory;
+use crate::invariants::unclean_stops::{RecordLoss, UncleanStops};
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, Keyed, Node, Outbox, Packet, RecordContent};
-use crate::network::{Filters, Network, refusal};
-use crate::node::cluster_discovery::Starter;
+use crate::network::packet::{CLIENT, KeyedRecord, MachineId, Outbox, Packet, RecordContent};
+use crate::network::{Network, PacketFilters, refusal};
+use crate::node::cluster_discovery::ClusterDiscovery;
 use crate::node::machine::{Machine, socket_address};
-use crate::node::preformed_cluster::{Founded, NODES};
+use crate::node::preformed_cluster::{NODES, PreformedCluster};
 use crate::node::process::Process;
-use crate::node::process_exit::Exit;
-use crate::report::Report;
+use crate::node::process_exit::ProcessExit;
+use crate::report::SimulationReport;
 use crate::topic_settings::is_compacted;
 
 /// The time between two turns of an idle process.
@@ -45,33 +45,33 @@ const EVENTS_SHOWN: usize = 30;
 #[derive(Debug)]
 enum Event {
     Arrive {
-        from: Node,
-        to: Node,
+        from: MachineId,
+        to: MachineId,
         packet: Box<Packet>,
     },
     /// A process does what is due. `boot` is the number of its start, so that nothing wakes its successor.
     Turn {
-        node: Node,
+        node: MachineId,
         boot: u64,
     },
-    Start(Node),
+    Start(MachineId),
     /// The client asks for something.
     Ask,
     /// The client writes a record.
     Write,
     /// A fault strikes. The number is that of the period of faults, so that none strikes in a later one.
     Strike(u64),
-    Repair(Repair),
+    Repair(FaultRepair),
 }
 
 /// The end of a fault.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Repair {
-    Link(Node, Node),
+pub(crate) enum FaultRepair {
+    Link(MachineId, MachineId),
     /// The network is as fast and reliable as before.
-    Weather,
-    Disk(Node),
-    Firewall(Node),
+    Network,
+    Disk(MachineId),
+    Firewall(MachineId),
     /// No further faults strike.
     All,
 }
@@ -86,18 +86,18 @@ pub(crate) struct World {
     boots: u64,
     /// The id of the cluster if it was founded before the simulation.
     founded: Option<Uuid>,
-    pub(crate) machines: BTreeMap<Node, Machine>,
+    pub(crate) machines: BTreeMap<MachineId, Machine>,
     pub(crate) network: Network,
-    pub(crate) filters: Filters,
+    pub(crate) filters: PacketFilters,
     pub(crate) client: Client,
-    pub(crate) truth: Truth,
-    pub(crate) report: Report,
-    pub(crate) committed: Committed,
-    pub(crate) stops: Stops,
+    pub(crate) history: MetadataHistory,
+    pub(crate) report: SimulationReport,
+    pub(crate) committed: CommittedRecords,
+    pub(crate) stops: UncleanStops,
     /// The newest metadata whose partitions were checked.
-    pub(crate) judged: Option<Arc<Image>>,
+    pub(crate) checked: Option<Arc<Image>>,
     /// The last notable events, in words.
-    history: VecDeque<String>,
+    recent_events: VecDeque<String>,
     /// `true` while new faults strike.
     pub(crate) has_faults: bool,
     /// The number of periods in which faults have struck.
@@ -119,15 +119,15 @@ impl World {
             boots: 0,
             founded: None,
             machines: BTreeMap::new(),
-            filters: Filters::default(),
+            filters: PacketFilters::default(),
             network: Network::default(),
             client: Client::default(),
-            truth: Truth::default(),
-            report: Report::default(),
-            committed: Committed::default(),
-            stops: Stops::default(),
-            judged: None,
-            history: VecDeque::new(),
+            history: MetadataHistory::default(),
+            report: SimulationReport::default(),
+            committed: CommittedRecords::default(),
+            stops: UncleanStops::default(),
+            checked: None,
+            recent_events: VecDeque::new(),
             has_faults: false,
             fault_periods: 0,
             has_lost_metadata: false,
@@ -139,7 +139,7 @@ impl World {
     }
 
     /// Creates a world in which the nodes of a founded cluster start, and faults strike.
-    pub(crate) fn founded(seed: u64, founded: &Founded) -> World {
+    pub(crate) fn founded(seed: u64, founded: &PreformedCluster) -> World {
         let mut world = World { founded: Some(founded.cluster_id), ..World::new(seed) };
         for node in NODES {
             world.machines.insert(node, Machine::new(founded.disk(node), None));
@@ -157,17 +157,17 @@ impl World {
     }
 
     /// Returns the addresses of the nodes that belong to the cluster and should run.
-    pub(crate) fn nodes(&self) -> Vec<Node> {
+    pub(crate) fn nodes(&self) -> Vec<MachineId> {
         let wanted = self.machines.iter().filter(|(_, machine)| !machine.is_off && !machine.is_copy);
         wanted.map(|(node, _)| *node).collect()
     }
 
-    pub(crate) fn machine(&mut self, node: Node) -> &mut Machine {
+    pub(crate) fn machine(&mut self, node: MachineId) -> &mut Machine {
         self.machines.get_mut(&node).expect("the node exists")
     }
 
     /// Returns the addresses of the nodes whose controllers are active.
-    pub(crate) fn active(&self) -> impl Iterator<Item = Node> {
+    pub(crate) fn active(&self) -> impl Iterator<Item = MachineId> {
         let is_active = |process: &Process| process.controller.as_ref().is_some_and(|one| one.is_active());
         let active = self.machines.iter().filter(move |(_, machine)| machine.process.as_ref().is_some_and(is_active));
         active.map(|(node, _)| *node)
@@ -175,20 +175,20 @@ impl World {
 
     /// Remembers an event, in case the simulation ends with a violation.
     pub(crate) fn note(&mut self, event: &str) {
-        if self.history.len() == EVENTS_SHOWN {
-            self.history.pop_front();
+        if self.recent_events.len() == EVENTS_SHOWN {
+            self.recent_events.pop_front();
         }
-        self.history.push_back(format!("{:>7.3} s  {event}", self.now.as_secs_f64()));
+        self.recent_events.push_back(format!("{:>7.3} s  {event}", self.now.as_secs_f64()));
     }
 
     /// Returns the violation with the events before it.
     pub(crate) fn explain(&self, violation: &Violation) -> Violation {
-        let mut lines: Vec<String> = self.history.iter().cloned().collect();
+        let mut lines: Vec<String> = self.recent_events.iter().cloned().collect();
         lines.push(format!("{:>7.3} s  violation", self.now.as_secs_f64()));
         for (node, machine) in &self.machines {
             lines.push(format!("    node {node}: {}", machine.describe(self.now)));
         }
-        for topic in self.truth.newest().iter().flat_map(|image| image.topics().iter()) {
+        for topic in self.history.newest().iter().flat_map(|image| image.topics().iter()) {
             for (index, partition) in topic.partitions().filter(|(_, of)| of.isr.len() < of.replicas.len()) {
                 lines.push(format!("    {}-{index}: {}", topic.name, describe(partition)));
             }
@@ -197,12 +197,13 @@ impl World {
     }
 
     fn after(&mut self, delay: Duration, event: Event) {
+        // The sequence number orders events of equal time, so that a seed has exactly one course.
         self.sequence += 1;
         self.events.insert((self.now + delay, self.sequence), event);
     }
 
     /// Ends a fault after a while.
-    pub(crate) fn repair_after(&mut self, delay: Duration, repair: Repair) {
+    pub(crate) fn repair_after(&mut self, delay: Duration, repair: FaultRepair) {
         self.after(delay, Event::Repair(repair));
     }
 
@@ -261,7 +262,7 @@ impl World {
     }
 
     fn ask(&mut self) {
-        let Some(image) = self.truth.newest().cloned().filter(|_| self.has_requests) else { return };
+        let Some(image) = self.history.newest().cloned().filter(|_| self.has_requests) else { return };
         let active = self.active().next();
         let request = match self.founded {
             Some(_) => self.client.ask(&self.rng, &image, self.has_faults),
@@ -271,7 +272,7 @@ impl World {
     }
 
     fn write(&mut self) {
-        let Some(image) = self.truth.newest().cloned().filter(|_| self.has_requests) else { return };
+        let Some(image) = self.history.newest().cloned().filter(|_| self.has_requests) else { return };
         let request = match self.founded.is_none() && self.rng.below(3) > 0 {
             true => self.client.write_keyed(&self.rng, &image, self.now),
             false => self.client.write(&self.rng, &image),
@@ -283,7 +284,7 @@ impl World {
     pub(crate) fn write_to(&mut self, image: &Image, topic: &str, key: PartitionKey) {
         let value = self.rng.next_u64();
         let content = match is_compacted(topic) {
-            true => RecordContent::Keyed(Keyed::Value { key: 0, value: Some(value), transaction: None }),
+            true => RecordContent::Keyed(KeyedRecord::Value { key: 0, value: Some(value), transaction: None }),
             false => RecordContent::Plain(value),
         };
         let request = self.client.write_to(image, key, content);
@@ -291,54 +292,55 @@ impl World {
     }
 
     /// Returns the time for which a process still stands still; `None` if it runs.
-    fn frozen_for(&self, node: Node) -> Option<Duration> {
+    fn frozen_for(&self, node: MachineId) -> Option<Duration> {
         let until = self.machines.get(&node)?.frozen_until;
         (until > self.now).then(|| until - self.now)
     }
 
     /// Lets a process take a message and do what is due.
-    fn let_work(&mut self, node: Node, message: Option<(Node, Packet)>) -> Result<(), Violation> {
+    fn let_work(&mut self, node: MachineId, message: Option<(MachineId, Packet)>) -> Result<(), Violation> {
         let now = self.now_of(node);
         let Some(machine) = self.machines.get_mut(&node) else { return Ok(()) };
         let Some(process) = &mut machine.process else { return self.let_search(node, message) };
         let (mut out, is_data) = (Outbox::new(), message.as_ref().is_some_and(|(_, packet)| packet.is_data()));
         let is_routine = message.as_ref().is_some_and(|(_, packet)| packet.is_routine());
         let received = match message {
-            Some((from, packet)) => process.receive(from, packet, now, &mut self.truth, &mut out),
+            Some((from, packet)) => process.receive(from, packet, now, &mut self.history, &mut out),
             None => Ok(()),
         };
-        let epochs = self.truth.epochs();
+        let epochs = self.history.epochs();
         let worked = received.and_then(|()| match is_data {
             _ if is_routine => Ok(()),
             true => process.replicate(&mut out),
-            false => process.work(now, &self.rng, &mut self.truth, &mut out),
+            false => process.work(now, &self.rng, &mut self.history, &mut out),
         });
         machine.frozen_until = machine.frozen_until.max(self.now + machine.slowness);
-        if self.truth.epochs() != epochs {
+        if self.history.epochs() != epochs {
             self.note(&format!("node {node} becomes the active controller"));
         }
+        // A process that fails has sent its messages, and its replicas are checked before they are gone.
         self.send(node, out);
         self.check_replicas(node)?;
         worked.or_else(|exit| self.end(node, exit))
     }
 
     /// Lets a process that has no cluster yet take a message and do what is due.
-    fn let_search(&mut self, node: Node, message: Option<(Node, Packet)>) -> Result<(), Violation> {
+    fn let_search(&mut self, node: MachineId, message: Option<(MachineId, Packet)>) -> Result<(), Violation> {
         let (now, mut out) = (self.now_of(node), Outbox::new());
         let machine = self.machine(node);
-        let Some(starter) = &mut machine.starter else {
+        let Some(discovery) = &mut machine.discovery else {
             let refusal = message.and_then(|(from, packet)| Some((from, refusal(&packet)?)));
             self.send(node, refusal.into_iter().collect());
             return Ok(());
         };
-        let received = message.map_or(Ok(()), |(from, packet)| starter.receive(from, packet, &mut out));
-        let worked = received.and_then(|()| starter.work(now.monotonic, &mut out));
-        let opened = match starter.place() {
+        let received = message.map_or(Ok(()), |(from, packet)| discovery.receive(from, packet, &mut out));
+        let worked = received.and_then(|()| discovery.work(now.monotonic, &mut out));
+        let opened = match discovery.place() {
             Some(place) if worked.is_ok() => {
-                let starter = machine.starter.take().expect("the process has just found its place");
+                let discovery = machine.discovery.take().expect("the process has just found its place");
                 let clock = SimClock::at(now.unix_ms - now.monotonic.as_millis() as i64);
                 clock.advance(now.monotonic);
-                let parts = starter.node.open(place, &Clock::sim(clock)).map_err(Exit::from);
+                let parts = discovery.node.open(place, &Clock::sim(clock)).map_err(ProcessExit::from);
                 let process = parts.and_then(|parts| Process::started(node, parts, &machine.disk, machine.boot, now));
                 process.map(|process| self.run(node, process))
             }
@@ -348,26 +350,26 @@ impl World {
         opened.or_else(|exit| self.end(node, exit))
     }
 
-    fn run(&mut self, node: Node, process: Process) {
+    fn run(&mut self, node: MachineId, process: Process) {
         let id = process.broker.id();
         self.note(&format!("node {node} starts as broker {id}"));
         let machine = self.machine(node);
         (machine.process, machine.id) = (Some(process), Some(id));
     }
 
-    fn end(&mut self, node: Node, exit: Exit) -> Result<(), Violation> {
+    fn end(&mut self, node: MachineId, exit: ProcessExit) -> Result<(), Violation> {
         match exit {
-            Exit::Wrong(violation) => return Err(violation),
-            Exit::Stopped => self.finish(node),
-            Exit::Refused(reason) if !self.machines[&node].is_copy => {
+            ProcessExit::Wrong(violation) => return Err(violation),
+            ProcessExit::Stopped => self.finish(node),
+            ProcessExit::Refused(reason) if !self.machines[&node].is_copy => {
                 return Err(Violation(format!("node {node} ends itself: {reason}")));
             }
-            Exit::Crashed(failure) | Exit::Refused(failure) => self.fail(node, failure),
+            ProcessExit::Crashed(failure) | ProcessExit::Refused(failure) => self.fail(node, failure),
         }
         Ok(())
     }
 
-    fn now_of(&self, node: Node) -> Now {
+    fn now_of(&self, node: MachineId) -> Now {
         let ms = i64::try_from(self.now.as_millis()).expect("simulations are short");
         Now {
             monotonic: self.now,
@@ -375,7 +377,7 @@ impl World {
         }
     }
 
-    pub(crate) fn send(&mut self, from: Node, out: Outbox) {
+    pub(crate) fn send(&mut self, from: MachineId, out: Outbox) {
         for (to, packet) in out {
             let packet = self.filters.rewrite(from, packet);
             let mut delays = Vec::new();
@@ -387,14 +389,17 @@ impl World {
             if let (Packet::Quorum(message), Some(process)) = (&packet, sender) {
                 process.report(message, !delays.is_empty());
             }
+            // Only duplicates are cloned, because a packet may hold a whole fetch response.
+            let Some(last) = delays.pop() else { continue };
             for delay in delays {
                 self.after(delay, Event::Arrive { from, to, packet: Box::new(packet.clone()) });
             }
+            self.after(last, Event::Arrive { from, to, packet: Box::new(packet) });
         }
     }
 
     /// Starts a process, unless the machine has one or must stay without one.
-    fn start(&mut self, node: Node) -> Result<(), Violation> {
+    fn start(&mut self, node: MachineId) -> Result<(), Violation> {
         let now = self.now_of(node);
         let Some(machine) = self.machines.get_mut(&node).filter(|machine| !machine.runs() && !machine.is_off) else {
             return Ok(());
@@ -407,8 +412,10 @@ impl World {
                 let (disk, rng) = (Disk::sim(machine.disk.clone()), Rng::seeded(self.rng.next_u64()));
                 let starting = StartingNode::new(disk, &settings.sources(node), socket_address(node), rng);
                 starting
-                    .map(|starting| machine.starter = Some(Starter::new(node, starting, boot, now.monotonic)))
-                    .map_err(Exit::from)
+                    .map(|starting| {
+                        machine.discovery = Some(ClusterDiscovery::new(node, starting, boot, now.monotonic))
+                    })
+                    .map_err(ProcessExit::from)
             }
             None => {
                 let cluster = self.founded.expect("only the nodes of a founded cluster have no settings");
@@ -420,7 +427,7 @@ impl World {
     }
 
     /// Ends a process that can't go on.
-    fn fail(&mut self, node: Node, failure: String) {
+    fn fail(&mut self, node: MachineId, failure: String) {
         self.report.count("process ended by a failure");
         self.note(&format!("node {node} ends: {failure}"));
         self.machine(node).failure = failure;
@@ -428,44 +435,44 @@ impl World {
     }
 
     /// Ends a process that was asked to stop, in order.
-    fn finish(&mut self, node: Node) {
+    fn finish(&mut self, node: MachineId) {
         let process = self.machine(node).process.take().expect("a process has stopped");
         let epoch = process.broker.image.broker(process.broker.id()).map(|broker| broker.epoch);
-        if process.broker.hosting.close(epoch).is_err() {
-            self.note_stop(node, Loss::Nothing);
+        if process.broker.logs.close(epoch).is_err() {
+            self.note_stop(node, RecordLoss::Nothing);
         }
         self.start_after_a_while(node);
     }
 
     /// Kills a process. The page cache survives.
-    pub(crate) fn crash(&mut self, node: Node) {
+    pub(crate) fn crash(&mut self, node: MachineId) {
         let machine = self.machine(node);
-        (machine.process, machine.starter) = (None, None);
+        (machine.process, machine.discovery) = (None, None);
         machine.disk = machine.disk.fork_after_process_crash();
-        self.note_stop(node, Loss::Nothing);
+        self.note_stop(node, RecordLoss::Nothing);
         self.start_after_a_while(node);
     }
 
     /// Returns whether all records survive the sudden end of the process on `node`.
-    pub(crate) fn is_survived(&self, node: Node, loss: Loss) -> bool {
-        let known = self.truth.newest().zip(self.machines[&node].id);
+    pub(crate) fn is_survived(&self, node: MachineId, loss: RecordLoss) -> bool {
+        let known = self.history.newest().zip(self.machines[&node].id);
         known.is_none_or(|(image, id)| self.stops.are_survived(image, id, loss))
     }
 
     /// Notes the sudden end of a process.
-    pub(crate) fn note_stop(&mut self, node: Node, loss: Loss) {
+    pub(crate) fn note_stop(&mut self, node: MachineId, loss: RecordLoss) {
         let machine = &self.machines[&node];
-        let Some((image, id)) = self.truth.newest().zip(machine.id).filter(|_| !machine.is_copy) else { return };
+        let Some((image, id)) = self.history.newest().zip(machine.id).filter(|_| !machine.is_copy) else { return };
         let lost = self.stops.note(image, id, loss);
         self.give_up(lost);
     }
 
     /// Forgets all decisions, because a controller continues alone with those that it has. Returns the newest metadata before.
     pub(crate) fn forget_metadata(&mut self) -> Arc<Image> {
-        let newest = Arc::clone(self.truth.newest().expect("the cluster has metadata"));
-        self.truth.forget_metadata();
+        let newest = Arc::clone(self.history.newest().expect("the cluster has metadata"));
+        self.history.forget_metadata();
         self.client.forget_decisions();
-        self.judged = None;
+        self.checked = None;
         // The messages that are under way belong to connections of processes that have ended.
         self.events.retain(|_, event| !matches!(event, Event::Arrive { .. }));
         newest
@@ -478,12 +485,12 @@ impl World {
         }
     }
 
-    pub(crate) fn start_after_a_while(&mut self, node: Node) {
+    pub(crate) fn start_after_a_while(&mut self, node: MachineId) {
         let pause = Duration::from_millis(10 + self.rng.below(1_000) * self.rng.below(7));
         self.start_after(pause, node);
     }
 
-    pub(crate) fn start_after(&mut self, pause: Duration, node: Node) {
+    pub(crate) fn start_after(&mut self, pause: Duration, node: MachineId) {
         self.after(pause, Event::Start(node));
     }
 }

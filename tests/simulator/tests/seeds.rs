@@ -9,9 +9,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
-use ottla_simulator::{Bug, Operation, Report, Rule, Violation, operate, simulate, with, without};
+use ottla_simulator::{Bug, Operation, ProtocolRule, SimulationReport, Violation, operate, simulate, with, without};
 
-type Outcome = Result<Report, Violation>;
+type Outcome = Result<SimulationReport, Violation>;
 
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
@@ -24,7 +24,7 @@ fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Syn
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
         None => (1, number("OTTLA_SIMULATIONS").unwrap_or(clusters)),
     };
-    let (next, total) = (AtomicU64::new(first), Mutex::new(Report::default()));
+    let (next, total) = (AtomicU64::new(first), Mutex::new(SimulationReport::default()));
     let work = || loop {
         let seed = next.fetch_add(1, Ordering::Relaxed);
         if seed >= first + seeds {
@@ -64,27 +64,27 @@ fn equal_seeds_give_equal_clusters() {
 
 /// Returns the first seed whose simulation notices that nodes break `rule`. A change of the simulation may move it, so the test searches
 /// from there on.
-fn first_seed(rule: Rule) -> u64 {
+fn first_seed(rule: ProtocolRule) -> u64 {
     match rule {
-        Rule::LogsAreJudgedAfterTheOwnRegistration
-        | Rule::AnswersFollowTheCommit
-        | Rule::EachProcessRegistersAnew
-        | Rule::SilentBrokersAreFenced
-        | Rule::TooFewReplicasCommitNothing
-        | Rule::TicksWaitForNoRequest => 1,
-        Rule::AcknowledgementsWaitForReplicas => 2,
-        Rule::CrashedReplicasAreNotEligible | Rule::EpochsDecideTruncation => 3,
-        Rule::PromisesAreOnDisk => 4,
-        Rule::OnlyTheActiveControllerServesTheLog | Rule::ForgottenBrokersRegisterAgain => 24,
-        Rule::ALostDirectoryMakesANewMember => 222,
+        ProtocolRule::LogsAreJudgedAfterTheOwnRegistration
+        | ProtocolRule::AnswersFollowTheCommit
+        | ProtocolRule::EachProcessRegistersAnew
+        | ProtocolRule::SilentBrokersAreFenced
+        | ProtocolRule::TooFewReplicasCommitNothing
+        | ProtocolRule::TicksWaitForNoRequest => 1,
+        ProtocolRule::AcknowledgementsWaitForReplicas => 2,
+        ProtocolRule::CrashedReplicasAreNotEligible | ProtocolRule::EpochsDecideTruncation => 3,
+        ProtocolRule::PromisesAreOnDisk => 4,
+        ProtocolRule::OnlyTheActiveControllerServesTheLog | ProtocolRule::ForgottenBrokersRegisterAgain => 24,
+        ProtocolRule::ALostDirectoryMakesANewMember => 222,
     }
 }
 
 #[test]
 fn every_rule_is_needed() {
-    for_each(&Rule::ALL, |&rule| {
+    for_each(&ProtocolRule::ALL, |&rule| {
         let simulation = |seed| match rule {
-            Rule::TicksWaitForNoRequest => operate(seed, Some(Operation::Storm)),
+            ProtocolRule::TicksWaitForNoRequest => operate(seed, Some(Operation::Storm)),
             _ => simulate(seed),
         };
         find(rule, first_seed(rule), |seed| without(rule, || simulation(seed)), simulation);

@@ -9,7 +9,7 @@ mod transactions;
 mod unique_offsets;
 
 use crate::history::History;
-use crate::{Class, Options};
+use crate::{Options, ViolationClass};
 
 /// Runs every check that compares responses with each other, such as that for lost records, and adds the violations to
 /// `history.found`.
@@ -29,7 +29,7 @@ pub fn all(history: &mut History, options: &Options) {
 /// Checks that every client completes an operation within `limit_ns` nanoseconds after the last fault.
 fn progress(history: &mut History, limit_ns: u64) {
     let due = history.healed_ns + limit_ns;
-    let stuck = |progress: &crate::history::Progress| match progress.first_ok_ns {
+    let stuck = |progress: &crate::history::ClientProgress| match progress.first_ok_ns {
         Some(first) => first > due,
         None => progress.tried && progress.last_ns > due,
     };
@@ -38,6 +38,6 @@ fn progress(history: &mut History, limit_ns: u64) {
     for client in clients {
         let what =
             format!("client {client} completed no operation within {} ms after the last fault", limit_ns / 1_000_000);
-        history.report(Class::Stuck, 0, -1, 0, what);
+        history.report(ViolationClass::Stuck, 0, -1, 0, what);
     }
 }

@@ -5,10 +5,12 @@ use std::collections::HashMap;
 use std::io;
 
 use crate::event::{Entry, Event, Kind, MARKER, Phase, flags};
-use crate::partition_facts::{ACKED, COMMITTED, Era, FINAL, Log, Lookup, Observation, SEEN, Skip};
-use crate::sent_records::Sends;
-use crate::transactions::{Outcome, Transactions};
-use crate::{Class, Durability, Ledger, Options, Violation};
+use crate::partition_facts::{
+    ACKED, COMMITTED, FINAL, PartitionFacts, PowerCutEra, ReportedOffset, SEEN, SkippedOffsets, TimestampLookup,
+};
+use crate::sent_records::SentRecords;
+use crate::transactions::{TransactionOutcome, Transactions};
+use crate::{Durability, Ledger, Options, Violation, ViolationClass};
 
 /// The code of Kafka's error OFFSET_OUT_OF_RANGE.
 const OFFSET_OUT_OF_RANGE: i16 = 1;
@@ -17,7 +19,7 @@ const FOUND_MAX: usize = 10_000;
 
 /// The size of the history that was checked: the numbers of events, records and faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub struct HistoryCounts {
     /// The number of recorded events: starts and results of operations, and faults.
     pub events: u64,
     /// The number of records that clients sent.
@@ -39,14 +41,14 @@ pub struct Counts {
 /// The sends, deletions, faults and responses from all ledgers, and the violations found so far.
 #[derive(Default)]
 pub struct History {
-    pub sends: Sends,
+    pub sends: SentRecords,
     pub transactions: Transactions,
     /// The committed offset of each group (its number) for each partition at the end of the run.
     pub committed_offsets: HashMap<(u64, u32), i64>,
-    pub logs: HashMap<u32, Log>,
+    pub logs: HashMap<u32, PartitionFacts>,
     pub found: Vec<Violation>,
-    pub counts: Counts,
-    pub progress: HashMap<u16, Progress>,
+    pub counts: HistoryCounts,
+    pub progress: HashMap<u16, ClientProgress>,
     /// The time when the broker was last started or the last other fault ended, in ns on the clock of the run. From then on,
     /// clients must get responses again.
     pub healed_ns: u64,
@@ -59,7 +61,7 @@ pub struct History {
 /// The operations of one client after the last fault: whether it has tried any, when the first succeeded, and when the last was
 /// recorded. They show whether the client still gets responses.
 #[derive(Default)]
-pub struct Progress {
+pub struct ClientProgress {
     pub tried: bool,
     pub first_ok_ns: Option<u64>,
     pub last_ns: u64,
@@ -68,7 +70,7 @@ pub struct Progress {
 /// The position in one client's recorded events while they are read: its last operation, and the offset that it must read next in
 /// each partition.
 #[derive(Default)]
-struct Reading {
+struct LedgerCursor {
     /// The number and the start time of the client's last operation, whose result comes next. Except for sends, a client has one
     /// operation at a time.
     invoked: (u32, u64),
@@ -84,7 +86,7 @@ impl History {
     pub fn read(ledgers: &[Ledger], options: &Options) -> io::Result<History> {
         let mut history = History::default();
         for ledger in ledgers {
-            let (mut reader, mut reading) = (ledger.open()?, Reading::default());
+            let (mut reader, mut reading) = (ledger.open()?, LedgerCursor::default());
             while let Some((event, entries)) = reader.next_event()? {
                 history.first_pass(&event, entries, &mut reading, options);
             }
@@ -93,7 +95,7 @@ impl History {
         history.note_acknowledged();
         history.note_deleted();
         for ledger in ledgers {
-            let (mut reader, mut reading) = (ledger.open()?, Reading::default());
+            let (mut reader, mut reading) = (ledger.open()?, LedgerCursor::default());
             while let Some((event, entries)) = reader.next_event()? {
                 history.second_pass(&event, entries, &mut reading, options);
             }
@@ -101,7 +103,7 @@ impl History {
         Ok(history)
     }
 
-    pub fn report(&mut self, class: Class, partition: u32, offset: i64, value: u64, what: String) {
+    pub fn report(&mut self, class: ViolationClass, partition: u32, offset: i64, value: u64, what: String) {
         if self.found.len() < FOUND_MAX {
             self.found.push(Violation::new(class, partition, offset, value, what));
         }
@@ -109,13 +111,13 @@ impl History {
 
     /// Returns the era in which the broker's process with the number `incarnation` ran. Eras are counted by power cuts that may
     /// lose records: before the first one it is 0.
-    pub fn era(&self, incarnation: u16) -> Era {
-        self.cuts.iter().filter(|cut| **cut < incarnation).count() as Era
+    pub fn era(&self, incarnation: u16) -> PowerCutEra {
+        self.cuts.iter().filter(|cut| **cut < incarnation).count() as PowerCutEra
     }
 
     /// Returns the last era, the time after all power cuts that may lose records. Its number is the number of these power cuts.
-    pub fn last_era(&self) -> Era {
-        self.cuts.len() as Era
+    pub fn last_era(&self) -> PowerCutEra {
+        self.cuts.len() as PowerCutEra
     }
 
     /// Returns true if, at `time_ns`, the power cut of the broker's machine had begun. A simulated cut takes a moment, in which
@@ -127,7 +129,7 @@ impl History {
 
     /// Notes in the history what the second pass needs from this event: a send or its result, a deletion of records or of a
     /// topic, a power cut, or the end of a fault. Also counts events and faults.
-    fn first_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut Reading, options: &Options) {
+    fn first_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut LedgerCursor, options: &Options) {
         self.counts.events += 1;
         let noted = match (event.kind, event.phase) {
             (Kind::Send, Phase::Invoke) => self.sends.invoke(event, entries, reading.transaction),
@@ -160,11 +162,11 @@ impl History {
         }
     }
 
-    fn note_deletion(&mut self, event: &Event, reading: &Reading) {
+    fn note_deletion(&mut self, event: &Event, reading: &LedgerCursor) {
         // The power cuts are not all known yet, so the field holds the incarnation until [`History::note_deleted`] sets the era.
         let era = event.incarnation;
         let observed =
-            Observation { invoked_ns: reading.invoked.1, answered_ns: event.time_ns, era, offset: event.offset };
+            ReportedOffset { invoked_ns: reading.invoked.1, answered_ns: event.time_ns, era, offset: event.offset };
         let log = self.log(event);
         let requested = if event.offset < 0 { i64::MAX } else { event.offset };
         match event.phase {
@@ -174,7 +176,7 @@ impl History {
         }
     }
 
-    fn log(&mut self, event: &Event) -> &mut Log {
+    fn log(&mut self, event: &Event) -> &mut PartitionFacts {
         self.logs.entry(event.partition).or_default()
     }
 
@@ -191,7 +193,7 @@ impl History {
             }
             self.counts.acked += u64::from(batch.count);
             let (offset, partition, era) = (batch.offset, batch.partition, self.era(batch.incarnation));
-            let values: Vec<u64> = Sends::values(batch).collect();
+            let values: Vec<u64> = SentRecords::values(batch).collect();
             let log = self.logs.entry(partition).or_default();
             for (nth, value) in values.into_iter().enumerate().filter(|_| offset >= 0) {
                 log.note(offset + nth as i64, value, era, ACKED);
@@ -213,7 +215,7 @@ impl History {
 
     /// Checks the records in this event's response against the records that clients sent, which the first pass has collected.
     /// Notes the offsets and epochs in other responses for the later checks.
-    fn second_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut Reading, options: &Options) {
+    fn second_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut LedgerCursor, options: &Options) {
         self.note_progress(event);
         if event.phase == Phase::Invoke {
             reading.invoked = (event.operation, event.time_ns);
@@ -226,7 +228,8 @@ impl History {
             return;
         }
         let era = self.era(event.incarnation);
-        let observed = |offset| Observation { invoked_ns: reading.invoked.1, answered_ns: event.time_ns, era, offset };
+        let observed =
+            |offset| ReportedOffset { invoked_ns: reading.invoked.1, answered_ns: event.time_ns, era, offset };
         match (event.kind, event.phase) {
             (Kind::Poll, Phase::Ok) => {
                 if event.aux >= 0 {
@@ -246,7 +249,7 @@ impl History {
                     -1 => log.ends.push(answer),
                     -2 => log.starts.push(answer),
                     requested => {
-                        log.lookups.push(Lookup { observed: answer, requested, timestamp: event.value as i64 })
+                        log.lookups.push(TimestampLookup { observed: answer, requested, timestamp: event.value as i64 })
                     }
                 }
             }
@@ -272,10 +275,10 @@ impl History {
         }
     }
 
-    fn note_refused_poll(&mut self, event: &Event, before: Observation, options: &Options) {
+    fn note_refused_poll(&mut self, event: &Event, before: ReportedOffset, options: &Options) {
         if event.has(flags::BAD_CHECKSUM) && !options.damage.is_in(event.partition) {
             let what = "the client received a batch with a wrong checksum".to_owned();
-            self.report(Class::BadChecksum, event.partition, event.offset, 0, what);
+            self.report(ViolationClass::BadChecksum, event.partition, event.offset, 0, what);
         }
         let start_may_have_moved = options.retention || self.log(event).start_asked > event.offset;
         if event.error == OFFSET_OUT_OF_RANGE && !start_may_have_moved {
@@ -283,14 +286,14 @@ impl History {
         }
     }
 
-    fn note_poll(&mut self, event: &Event, entries: &[Entry], reading: &mut Reading, options: &Options) {
+    fn note_poll(&mut self, event: &Event, entries: &[Entry], reading: &mut LedgerCursor, options: &Options) {
         let partition = event.partition;
         let mut expected = event.offset;
         if let Some(next) = reading.next.get(&partition).filter(|_| !event.has(flags::RESET))
             && *next != expected
         {
             let what = format!("the consumer polled from {expected}, although {next} came next");
-            self.report(Class::BadLedger, partition, expected, 0, what);
+            self.report(ViolationClass::BadLedger, partition, expected, 0, what);
         }
         for entry in entries {
             self.check_place(event, entry, expected, options);
@@ -315,7 +318,7 @@ impl History {
         let start = deleted.map(|observed| observed.offset).max().unwrap_or(0);
         if let Some(entry) = entries.iter().find(|entry| entry.offset < start) {
             let what = format!("served after the deletion of all records before {start}");
-            self.report(Class::DeletedServed, event.partition, entry.offset, entry.value, what);
+            self.report(ViolationClass::DeletedServed, event.partition, entry.offset, entry.value, what);
         }
     }
 
@@ -326,9 +329,9 @@ impl History {
         let explained = options.retention || options.damage.is_in(partition) || entry.offset <= start;
         if entry.offset < expected {
             let what = format!("the poll returned {} when {expected} came next", entry.offset);
-            self.report(Class::PollNonmonotonic, partition, entry.offset, entry.value, what);
+            self.report(ViolationClass::PollNonmonotonic, partition, entry.offset, entry.value, what);
         } else if entry.offset > expected && !explained {
-            self.log(event).skips.push(Skip { from: expected, to: entry.offset, era, committed });
+            self.log(event).skips.push(SkippedOffsets { from: expected, to: entry.offset, era, committed });
         }
     }
 
@@ -340,8 +343,10 @@ impl History {
             let Some(number) = batch.and_then(|batch| batch.transaction) else { continue };
             let transaction = &self.transactions.0[number as usize];
             let (class, what) = match transaction.outcome {
-                Outcome::NotCommitted => (Class::AbortedRead, "its transaction was not committed"),
-                _ if transaction.asked_ns > event.time_ns => (Class::EarlyRead, "its transaction was still open"),
+                TransactionOutcome::NotCommitted => (ViolationClass::AbortedRead, "its transaction was not committed"),
+                _ if transaction.asked_ns > event.time_ns => {
+                    (ViolationClass::EarlyRead, "its transaction was still open")
+                }
                 _ => continue,
             };
             self.report(class, event.partition, entry.offset, entry.value, what.to_owned());
@@ -357,24 +362,24 @@ impl History {
         entries.iter().for_each(|entry| self.note_record(event.partition, entry, era, COMMITTED));
     }
 
-    /// Stores that a client has read a record in `era`, a period between two power cuts. `how` is a bit of `Item::how`: read by a
+    /// Stores that a client has read a record in `era`, a period between two power cuts. `how` is a bit of `KnownRecord::how`: read by a
     /// consumer, or there at the end of the run. Reports a violation if the record differs from the one that was sent.
-    fn note_record(&mut self, partition: u32, entry: &Entry, era: Era, how: u8) {
+    fn note_record(&mut self, partition: u32, entry: &Entry, era: PowerCutEra, how: u8) {
         if entry.value == MARKER {
             return self.logs.entry(partition).or_default().note(entry.offset, MARKER, era, how);
         }
         let Some(sent) = self.sends.find(entry.value) else {
             let what = format!("no client sent {:#x}", entry.value);
-            return self.report(Class::Phantom, partition, entry.offset, entry.value, what);
+            return self.report(ViolationClass::Phantom, partition, entry.offset, entry.value, what);
         };
         let batch = self.sends.batch_of(sent);
         let same = (sent.checksum, sent.identity, sent.timestamp) == (entry.checksum, entry.identity, entry.timestamp);
         let wrong = if batch.partition != partition {
-            Some((Class::Misrouted, format!("sent to partition {}", batch.partition & 0xffff)))
+            Some((ViolationClass::Misrouted, format!("sent to partition {}", batch.partition & 0xffff)))
         } else if !same {
-            Some((Class::Corrupt, "the record differs from the one that was sent".to_owned()))
+            Some((ViolationClass::Corrupt, "the record differs from the one that was sent".to_owned()))
         } else if batch.outcome == Phase::Fail {
-            Some((Class::FailedWriteRead, "the broker had refused this record".to_owned()))
+            Some((ViolationClass::FailedWriteRead, "the broker had refused this record".to_owned()))
         } else {
             None
         };
@@ -391,16 +396,16 @@ impl History {
         for entry in entries {
             if entry.offset < end {
                 let what = format!("the final read has {} where {end} comes next", entry.offset);
-                self.report(Class::Gap, partition, end, entry.value, what);
+                self.report(ViolationClass::Gap, partition, end, entry.value, what);
             } else if let Some(missing) = options.damage.unexplained(partition, end, entry.offset) {
                 let what = format!("the final read has {} where {missing} comes next", entry.offset);
-                self.report(Class::Gap, partition, missing, entry.value, what);
+                self.report(ViolationClass::Gap, partition, missing, entry.value, what);
             }
             end = entry.offset + 1;
         }
         if let Some(missing) = options.damage.unexplained(partition, end, event.aux).filter(|_| entries.is_empty()) {
             self.report(
-                Class::Gap,
+                ViolationClass::Gap,
                 partition,
                 missing,
                 0,

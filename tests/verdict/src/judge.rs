@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::{fmt, io};
 
-use crate::history::{Counts, History};
-use crate::{Class, Ledger, Options, Violation, checks, violation_context};
+use crate::history::{History, HistoryCounts};
+use crate::{Ledger, Options, Violation, ViolationClass, checks, violation_context};
 
 /// The result of [`judge`]: the violations in a history, and its size.
 pub struct Verdict {
     /// The first violation of each class, and the number of violations of that class.
-    pub found: BTreeMap<Class, (Violation, u64)>,
+    pub found: BTreeMap<ViolationClass, (Violation, u64)>,
     /// The size of the history that was checked: its events, records and faults.
-    pub counts: Counts,
+    pub counts: HistoryCounts,
     /// The events around the first violation, one a line; empty without a violation.
     pub around: String,
 }
@@ -25,7 +25,7 @@ impl Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Counts { events, sent, acked, read, lost_to_cuts, faults, transactions, committed } = self.counts;
+        let HistoryCounts { events, sent, acked, read, lost_to_cuts, faults, transactions, committed } = self.counts;
         let word = if self.is_valid() { "valid" } else { "INVALID" };
         write!(
             f,
@@ -43,12 +43,12 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Checks the ledgers (the requests and responses of all clients) of one run against the broker's guarantees in `options`.
+/// Checks the ledgers of one run against the broker's guarantees in `options`.
 /// Returns an error if a ledger cannot be read.
 pub fn judge(ledgers: &[Ledger], options: &Options) -> io::Result<Verdict> {
     let mut history = History::read(ledgers, options)?;
     checks::all(&mut history, options);
-    let mut found: BTreeMap<Class, (Violation, u64)> = BTreeMap::new();
+    let mut found: BTreeMap<ViolationClass, (Violation, u64)> = BTreeMap::new();
     for violation in history.found {
         found.entry(violation.class).and_modify(|(_, times)| *times += 1).or_insert((violation, 1));
     }

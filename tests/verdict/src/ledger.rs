@@ -9,17 +9,17 @@ use crate::event::{ENTRY_LEN, EVENT_LEN, Entry, Event};
 /// The maximum plausible number of entries after an event. A larger number comes from an event that was only partly written.
 const ENTRIES_MAX: usize = 1 << 24;
 
-/// Writes a ledger, the file with one client's requests and responses. Events are buffered, and reach the file at
-/// [`Writer::sync`] or when the writer is dropped.
-pub struct Writer {
+/// Writes a ledger. Events are buffered, and reach the file at
+/// [`LedgerWriter::sync`] or when the writer is dropped.
+pub struct LedgerWriter {
     file: File,
     buffer: Vec<u8>,
 }
 
-impl Writer {
+impl LedgerWriter {
     /// Creates the file `path` for the requests and responses of one client, and replaces an old file of that name.
-    pub fn create(path: &Path) -> io::Result<Writer> {
-        Ok(Writer { file: File::create(path)?, buffer: Vec::new() })
+    pub fn create(path: &Path) -> io::Result<LedgerWriter> {
+        Ok(LedgerWriter { file: File::create(path)?, buffer: Vec::new() })
     }
 
     /// Appends an event to the client's file, with an entry for each record. `event.count` must be the number of entries.
@@ -41,7 +41,7 @@ impl Writer {
     }
 }
 
-impl Drop for Writer {
+impl Drop for LedgerWriter {
     fn drop(&mut self) {
         // Errors are ignored, because the owner may be panicking. A ledger that ends too early can hide a violation but never
         // cause a false one.
@@ -65,7 +65,7 @@ pub enum Ledger {
 }
 
 impl Ledger {
-    /// Returns a ledger in memory with these events (the requests and responses of one client) and their entries.
+    /// Returns a ledger in memory with these events and their entries.
     pub fn of(events: &[(Event, Vec<Entry>)]) -> Ledger {
         let mut bytes = Vec::new();
         events.iter().for_each(|(event, entries)| encode(&mut bytes, event, entries));
@@ -73,23 +73,23 @@ impl Ledger {
     }
 
     /// Returns a reader for the client's requests and responses, from the first one on.
-    pub fn open(&self) -> io::Result<Reader<'_>> {
+    pub fn open(&self) -> io::Result<LedgerReader<'_>> {
         let input: Box<dyn Read> = match self {
             Ledger::File(path) => Box::new(BufReader::with_capacity(1 << 18, File::open(path)?)),
             Ledger::Bytes(bytes) => Box::new(Cursor::new(bytes.as_slice())),
         };
-        Ok(Reader { input, entries: Vec::new() })
+        Ok(LedgerReader { input, entries: Vec::new() })
     }
 }
 
-/// Reads a ledger, the requests and responses of one client, from its start. An event that is only partly written counts as the
+/// Reads a ledger from its start. An event that is only partly written counts as the
 /// end.
-pub struct Reader<'a> {
+pub struct LedgerReader<'a> {
     input: Box<dyn Read + 'a>,
     entries: Vec<Entry>,
 }
 
-impl Reader<'_> {
+impl LedgerReader<'_> {
     /// Returns the client's next event with an entry for each of its records, or `None` at the end.
     pub fn next_event(&mut self) -> io::Result<Option<(Event, &[Entry])>> {
         let mut bytes = [0; EVENT_LEN];

@@ -1,7 +1,7 @@
 //! A checker of histories. Clients record their requests and the responses, and [`judge`] decides whether one Kafka log for each
 //! partition explains all of them.
 //!
-//! - [`event`] is the format of the records, [`Ledger`] a file of them, and [`Writer`] writes one.
+//! - [`event`] is the format of the records, [`Ledger`] a file of them, and [`LedgerWriter`] writes one.
 //! - [`judge`] reads the ledgers twice, and keeps arrays indexed by offset and by value. Time and memory are linear in the size
 //!   of the history. No search for a valid order is needed, because the offsets define it.
 //! - A result that a client cannot know (a time-out, a lost connection, an ambiguous code) is [`Phase::Info`]: the record may be
@@ -31,7 +31,7 @@ mod violation_context;
 
 pub use event::{Entry, Event, Kind, MARKER, Phase, flags};
 pub use guarantees::{Damage, Durability, Options};
-pub use history::Counts;
+pub use history::HistoryCounts;
 pub use judge::{Verdict, judge};
-pub use ledger::{Ledger, Reader, Writer};
-pub use violation::{Class, Violation};
+pub use ledger::{Ledger, LedgerReader, LedgerWriter};
+pub use violation::{Violation, ViolationClass};

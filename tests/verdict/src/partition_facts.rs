@@ -4,15 +4,15 @@
 use std::collections::HashMap;
 
 /// The number of a period between two power cuts that may lose unsynced records. Without such cuts, everything happens in era 0.
-pub type Era = u16;
+pub type PowerCutEra = u16;
 
-/// A bit of [`Item::how`]: the broker acknowledged the record.
+/// A bit of [`KnownRecord::how`]: the broker acknowledged the record.
 pub const ACKED: u8 = 1;
-/// A bit of [`Item::how`]: a consumer has read the record.
+/// A bit of [`KnownRecord::how`]: a consumer has read the record.
 pub const SEEN: u8 = 2;
-/// A bit of [`Item::how`]: the record was still there at the end of the run.
+/// A bit of [`KnownRecord::how`]: the record was still there at the end of the run.
 pub const FINAL: u8 = 4;
-/// A bit of [`Item::how`]: at the end of the run, consumers of committed records got the record.
+/// A bit of [`KnownRecord::how`]: at the end of the run, consumers of committed records got the record.
 pub const COMMITTED: u8 = 8;
 
 /// The first offset whose records are kept in a map instead of an array. Only a wrong offset can be so large, and the array would
@@ -24,74 +24,74 @@ const DENSE_JUMP_MAX: usize = 1 << 22;
 /// A record that was known at one offset, the first and the last period between power cuts in which it was known there, and
 /// whether it was acknowledged or read (`how`).
 #[derive(Clone, Copy, Debug)]
-pub struct Item {
+pub struct KnownRecord {
     pub value: u64,
-    pub first: Era,
-    pub last: Era,
+    pub first: PowerCutEra,
+    pub last: PowerCutEra,
     pub how: u8,
 }
 
 /// An offset or epoch that the broker reported to a client, with the times of the request and the response, and the number of
 /// earlier power cuts that may lose records (`era`).
 #[derive(Clone, Copy, Debug)]
-pub struct Observation {
+pub struct ReportedOffset {
     pub invoked_ns: u64,
     pub answered_ns: u64,
-    pub era: Era,
+    pub era: PowerCutEra,
     pub offset: i64,
 }
 
 /// A lookup of an offset by its timestamp (ListOffsets), and the response.
 #[derive(Clone, Copy, Debug)]
-pub struct Lookup {
-    pub observed: Observation,
+pub struct TimestampLookup {
+    pub observed: ReportedOffset,
     pub requested: i64,
     pub timestamp: i64,
 }
 
 /// The offsets that a response to a consumer left out: those from `from` on, before `to`.
 #[derive(Clone, Copy, Debug)]
-pub struct Skip {
+pub struct SkippedOffsets {
     pub from: i64,
     pub to: i64,
-    pub era: Era,
+    pub era: PowerCutEra,
     /// True if the consumer reads only committed records.
     pub committed: bool,
 }
 
 /// The known facts about one partition: its records by offset, and the offsets and epochs that the broker reported.
 #[derive(Default)]
-pub struct Log {
-    dense: Vec<Option<Item>>,
-    sparse: HashMap<i64, Vec<Item>>,
+pub struct PartitionFacts {
+    dense: Vec<Option<KnownRecord>>,
+    sparse: HashMap<i64, Vec<KnownRecord>>,
     /// The log end offsets that clients learned from high watermarks and ListOffsets.
-    pub ends: Vec<Observation>,
+    pub ends: Vec<ReportedOffset>,
     /// Upper bounds of the log end offset, from fetches that the broker refused as out of range.
-    pub end_bounds: Vec<Observation>,
+    pub end_bounds: Vec<ReportedOffset>,
     /// The log start offsets that clients learned from ListOffsets and DeleteRecords.
-    pub starts: Vec<Observation>,
+    pub starts: Vec<ReportedOffset>,
     /// The largest offset below which a client wanted to delete records with DeleteRecords, whether or not that succeeded;
     /// `i64::MAX` for a deletion of all records.
     pub start_asked: i64,
     /// The successful DeleteRecords requests, with the offset below which each deleted all records.
-    pub deleted: Vec<Observation>,
-    pub epochs: Vec<Observation>,
-    pub lookups: Vec<Lookup>,
+    pub deleted: Vec<ReportedOffset>,
+    pub epochs: Vec<ReportedOffset>,
+    pub lookups: Vec<TimestampLookup>,
     /// The log start offset and the log end offset that a client found at the end of the run; `None` if no client read the whole
     /// partition then.
     pub final_range: Option<(i64, i64)>,
     /// The last stable offset at the end of the run; `None` if no client read the committed records then.
     pub final_stable: Option<i64>,
     /// The offsets that responses left out. They may have markers of transactions, or records that are not committed.
-    pub skips: Vec<Skip>,
+    pub skips: Vec<SkippedOffsets>,
     pub topic_deleted: bool,
 }
 
-impl Log {
+impl PartitionFacts {
     /// Stores that the record with the identity `value` was known at `offset` in `era`, a period between two power cuts. The bits
     /// of `how` say whether it was acknowledged, read, or there at the end of the run.
-    pub fn note(&mut self, offset: i64, value: u64, era: Era, how: u8) {
-        let item = Item { value, first: era, last: era, how };
+    pub fn note(&mut self, offset: i64, value: u64, era: PowerCutEra, how: u8) {
+        let item = KnownRecord { value, first: era, last: era, how };
         let far = offset >= DENSE_MAX || offset as usize > self.dense.len() + DENSE_JUMP_MAX;
         if !far {
             let at = offset as usize;
@@ -113,19 +113,19 @@ impl Log {
 
     /// Returns all records that clients have known at `offset` at any time of the run. Several are allowed if a power cut lost
     /// the earlier one.
-    pub fn at(&self, offset: i64) -> impl Iterator<Item = &Item> {
+    pub fn at(&self, offset: i64) -> impl Iterator<Item = &KnownRecord> {
         let dense = usize::try_from(offset).ok().and_then(|at| self.dense.get(at)).and_then(Option::as_ref);
         dense.into_iter().chain(self.sparse.get(&offset).into_iter().flatten())
     }
 
     /// Returns what is known about the record with the identity `value` at `offset`; `None` if no client has known it there.
-    pub fn find(&self, offset: i64, value: u64) -> Option<&Item> {
+    pub fn find(&self, offset: i64, value: u64) -> Option<&KnownRecord> {
         self.at(offset).find(|item| item.value == value)
     }
 
     /// Returns all known records with their offsets: first the records in `dense` in the order of their offsets, then those in
     /// `sparse` in any order.
-    pub fn items(&self) -> impl Iterator<Item = (i64, &Item)> {
+    pub fn items(&self) -> impl Iterator<Item = (i64, &KnownRecord)> {
         let dense = self.dense.iter().enumerate().filter_map(|(at, item)| Some((at as i64, item.as_ref()?)));
         dense.chain(self.sparse.iter().flat_map(|(offset, items)| items.iter().map(|item| (*offset, item))))
     }
@@ -137,12 +137,12 @@ impl Log {
     }
 
     /// Returns the record that was at an offset at the end of the run; `None` if there was none.
-    pub fn in_final(&self, offset: i64) -> Option<&Item> {
+    pub fn in_final(&self, offset: i64) -> Option<&KnownRecord> {
         self.at(offset).find(|item| item.how & FINAL != 0)
     }
 }
 
-fn merge(here: &mut Item, item: Item) {
+fn merge(here: &mut KnownRecord, item: KnownRecord) {
     here.first = here.first.min(item.first);
     here.last = here.last.max(item.last);
     here.how |= item.how;

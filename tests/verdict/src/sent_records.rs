@@ -4,14 +4,14 @@
 use std::collections::HashMap;
 
 use crate::event::{Event, Phase, client_of, counter_of, flags, value_of};
-use crate::{Class, Entry, Violation};
+use crate::{Entry, Violation, ViolationClass};
 
 /// The maximum difference between the numbers of two successive records of a client. A larger one means that the client's file
 /// with its requests is corrupt.
 const COUNTER_JUMP_MAX: u64 = 1 << 20;
 
 /// A batch that a client sent, with the result as the client knows it.
-pub struct Batch {
+pub struct SentBatch {
     pub partition: u32,
     pub first_value: u64,
     pub count: u32,
@@ -31,7 +31,7 @@ pub struct Batch {
 
 /// A record that a client sent: its batch, the fingerprint by which a changed record is recognized, and the offset at which it
 /// was found.
-pub struct Sent {
+pub struct SentRecord {
     pub batch: u32,
     pub checksum: u32,
     pub identity: u32,
@@ -42,20 +42,20 @@ pub struct Sent {
 
 /// All records that clients have sent, with their batches. A record is found by its value, the identity that its client gave it.
 #[derive(Default)]
-pub struct Sends {
-    pub batches: Vec<Batch>,
-    clients: HashMap<u16, Vec<Option<Sent>>>,
+pub struct SentRecords {
+    pub batches: Vec<SentBatch>,
+    clients: HashMap<u16, Vec<Option<SentRecord>>>,
     /// All offsets of the records that were found at more than one offset. The key is the record's `value`, the number that
     /// identifies it.
     pub elsewhere: HashMap<u64, Vec<i64>>,
 }
 
-impl Sends {
-    pub fn find(&self, value: u64) -> Option<&Sent> {
+impl SentRecords {
+    pub fn find(&self, value: u64) -> Option<&SentRecord> {
         self.clients.get(&client_of(value))?.get(usize::try_from(counter_of(value)).ok()?)?.as_ref()
     }
 
-    pub fn batch_of(&self, sent: &Sent) -> &Batch {
+    pub fn batch_of(&self, sent: &SentRecord) -> &SentBatch {
         &self.batches[sent.batch as usize]
     }
 
@@ -81,9 +81,9 @@ impl Sends {
                 return Err(bad_ledger(event, "two operations sent the same value"));
             }
             let Entry { checksum, identity, timestamp, .. } = *entry;
-            records[at] = Some(Sent { batch, checksum, identity, timestamp, offset: -1 });
+            records[at] = Some(SentRecord { batch, checksum, identity, timestamp, offset: -1 });
         }
-        self.batches.push(Batch {
+        self.batches.push(SentBatch {
             partition: event.partition,
             first_value: event.value,
             count: event.count,
@@ -109,7 +109,7 @@ impl Sends {
         let twice = batch.outcome == Phase::Ok && batch.offset >= 0 && event.phase == Phase::Ok && event.offset >= 0;
         if twice && batch.offset != event.offset {
             let what = format!("acknowledged at offset {} and at {}", batch.offset, event.offset);
-            return Err(Violation::new(Class::Duplicate, event.partition, event.offset, event.value, what));
+            return Err(Violation::new(ViolationClass::Duplicate, event.partition, event.offset, event.value, what));
         }
         if batch.outcome != Phase::Ok {
             (batch.outcome, batch.done_ns) = (event.phase, event.time_ns);
@@ -135,12 +135,12 @@ impl Sends {
     }
 
     /// Returns the values of a batch's records, the identities that their client gave them, in order.
-    pub fn values(batch: &Batch) -> impl Iterator<Item = u64> {
+    pub fn values(batch: &SentBatch) -> impl Iterator<Item = u64> {
         let (client, first) = (client_of(batch.first_value), counter_of(batch.first_value));
         (0..u64::from(batch.count)).map(move |nth| value_of(client, first + nth))
     }
 }
 
 fn bad_ledger(event: &Event, what: &str) -> Violation {
-    Violation::new(Class::BadLedger, event.partition, event.offset, event.value, what.to_owned())
+    Violation::new(ViolationClass::BadLedger, event.partition, event.offset, event.value, what.to_owned())
 }

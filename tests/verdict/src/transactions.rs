@@ -5,7 +5,7 @@ use crate::event::{Event, Kind, Phase};
 
 /// The result of a transaction, as its client knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum TransactionOutcome {
     /// The client hasn't asked to commit the transaction, has aborted it, or was told that it is not committed.
     NotCommitted,
     /// The client has asked to commit the transaction, and doesn't know whether that happened.
@@ -16,7 +16,7 @@ pub enum Outcome {
 
 /// The records of one partition that a transaction has processed for a group: those from the offset `from` on, before `to`.
 #[derive(Clone, Copy, Debug)]
-pub struct Processed {
+pub struct ProcessedRange {
     pub group: u64,
     pub partition: u32,
     pub from: i64,
@@ -27,8 +27,8 @@ pub struct Processed {
 pub struct Transaction {
     /// The time when the client asked to commit the transaction, in ns; `u64::MAX` if it never did.
     pub asked_ns: u64,
-    pub outcome: Outcome,
-    pub processed: Vec<Processed>,
+    pub outcome: TransactionOutcome,
+    pub processed: Vec<ProcessedRange>,
 }
 
 /// All transactions, each found by its number.
@@ -40,23 +40,25 @@ impl Transactions {
     pub fn note(&mut self, event: &Event, current: &mut Option<u32>) {
         if event.kind == Kind::Begin && event.phase == Phase::Invoke {
             *current = Some(u32::try_from(self.0.len()).expect("fewer than 2^32 transactions"));
-            let (asked_ns, outcome) = (u64::MAX, Outcome::NotCommitted);
+            let (asked_ns, outcome) = (u64::MAX, TransactionOutcome::NotCommitted);
             return self.0.push(Transaction { asked_ns, outcome, processed: Vec::new() });
         }
         let Some(transaction) = current.and_then(|number| self.0.get_mut(number as usize)) else { return };
         match (event.kind, event.phase) {
-            (Kind::TransactionOffsets, Phase::Invoke) => transaction.processed.push(Processed {
+            (Kind::TransactionOffsets, Phase::Invoke) => transaction.processed.push(ProcessedRange {
                 group: event.value,
                 partition: event.partition,
                 from: event.aux,
                 to: event.offset,
             }),
             (Kind::Commit, Phase::Invoke) => {
-                transaction.outcome = Outcome::Unknown;
+                transaction.outcome = TransactionOutcome::Unknown;
                 transaction.asked_ns = event.time_ns.min(transaction.asked_ns);
             }
-            (Kind::Commit, Phase::Ok) => transaction.outcome = Outcome::Committed,
-            (Kind::Commit, Phase::Fail) | (Kind::Abort, Phase::Ok) => transaction.outcome = Outcome::NotCommitted,
+            (Kind::Commit, Phase::Ok) => transaction.outcome = TransactionOutcome::Committed,
+            (Kind::Commit, Phase::Fail) | (Kind::Abort, Phase::Ok) => {
+                transaction.outcome = TransactionOutcome::NotCommitted
+            }
             _ => {}
         }
     }

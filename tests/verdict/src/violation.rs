@@ -4,73 +4,73 @@ use std::fmt;
 
 /// The kinds of violations that [`judge`](crate::judge()) finds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Class {
-    /// A violation: the recorded requests and responses contradict themselves, which is a bug of the test's clients, not of the
+pub enum ViolationClass {
+    /// The recorded requests and responses contradict themselves, which is a bug of the test's clients, not of the
     /// broker.
     BadLedger,
-    /// A violation: two different records were found at one offset.
+    /// Two different records were found at one offset.
     InconsistentOffsets,
-    /// A violation: one record was found at two offsets.
+    /// One record was found at two offsets.
     Duplicate,
-    /// A violation: an acknowledged record is missing at the end of the run.
+    /// An acknowledged record is missing at the end of the run.
     LostWrite,
-    /// A violation: a record that a client has read is missing later.
+    /// A record that a client has read is missing later.
     UnstableRead,
-    /// A violation: a power cut lost a record, but not a later one of the same partition.
+    /// A power cut lost a record, but not a later one of the same partition.
     HoleAfterCut,
-    /// A violation: an offset between two records has no record at the end of the run.
+    /// An offset between two records has no record at the end of the run.
     Gap,
-    /// A violation: records are missing at the start of a log although no client deleted them.
+    /// Records are missing at the start of a log although no client deleted them.
     UnaskedDeletion,
-    /// A violation: the broker returned a record after its deletion.
+    /// The broker returned a record after its deletion.
     DeletedServed,
-    /// A violation: a client has read a record although the broker had refused it.
+    /// A client has read a record although the broker had refused it.
     FailedWriteRead,
-    /// A violation: a client has read a record that no client sent.
+    /// A client has read a record that no client sent.
     Phantom,
-    /// A violation: a client has read a record in another partition than the one to which the record was sent.
+    /// A client has read a record in another partition than the one to which the record was sent.
     Misrouted,
-    /// A violation: a client has read a record with another checksum, identity or timestamp than it was sent with.
+    /// A client has read a record with another checksum, identity or timestamp than it was sent with.
     Corrupt,
-    /// A violation: the broker returned a batch with a wrong checksum.
+    /// The broker returned a batch with a wrong checksum.
     BadChecksum,
-    /// A violation: a poll left out the record that comes next in the partition.
+    /// A poll left out the record that comes next in the partition.
     PollSkip,
-    /// A violation: a poll returned records out of order, or again.
+    /// A poll returned records out of order, or again.
     PollNonmonotonic,
-    /// A violation: the records of a producer are stored in another order than it sent them.
+    /// The records of a producer are stored in another order than it sent them.
     SendReordered,
-    /// A violation: a record has a lower offset than one that was acknowledged before the record was sent.
+    /// A record has a lower offset than one that was acknowledged before the record was sent.
     RealTime,
-    /// A violation: the broker reported a lower log end offset than before, or one below a record that was already acknowledged.
+    /// The broker reported a lower log end offset than before, or one below a record that was already acknowledged.
     EndWentBack,
-    /// A violation: the broker reported a lower log start offset than before.
+    /// The broker reported a lower log start offset than before.
     StartWentBack,
-    /// A violation: the broker reported a lower leader epoch than before.
+    /// The broker reported a lower leader epoch than before.
     EpochWentBack,
-    /// A violation: a lookup by timestamp (ListOffsets) returned the wrong record.
+    /// A lookup by timestamp (ListOffsets) returned the wrong record.
     WrongLookup,
-    /// A violation: a partition with acknowledged records was not read at the end of the run.
+    /// A partition with acknowledged records was not read at the end of the run.
     Unread,
-    /// A violation: a client completed no operation in time after the last fault.
+    /// A client completed no operation in time after the last fault.
     Stuck,
-    /// A violation: a consumer of committed records has read a record of a transaction that was not committed.
+    /// A consumer of committed records has read a record of a transaction that was not committed.
     AbortedRead,
-    /// A violation: a consumer of committed records has read a record before its transaction was to be committed.
+    /// A consumer of committed records has read a record before its transaction was to be committed.
     EarlyRead,
-    /// A violation: at the end of the run, only a part of a transaction's records and offsets counts.
+    /// At the end of the run, only a part of a transaction's records and offsets counts.
     TornTransaction,
-    /// A violation: at the end of the run, consumers get no record of a transaction whose commit was confirmed.
+    /// At the end of the run, consumers get no record of a transaction whose commit was confirmed.
     LostTransaction,
-    /// A violation: two committed transactions have processed the same record for the same group.
+    /// Two committed transactions have processed the same record for the same group.
     ProcessedTwice,
-    /// A violation: a group went on behind a record that no committed transaction has processed.
+    /// A group went on behind a record that no committed transaction has processed.
     NeverProcessed,
-    /// A violation: at the end of the run, a transaction still holds back the last stable offset.
+    /// At the end of the run, a transaction still holds back the last stable offset.
     HeldBack,
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for ViolationClass {
     /// Writes the class in lower case with hyphens, such as `lost-write`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, letter) in format!("{self:?}").char_indices() {
@@ -87,7 +87,7 @@ impl fmt::Display for Class {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     /// The kind of the violation, such as a lost record.
-    pub class: Class,
+    pub class: ViolationClass,
     /// The number that stands for the violation's partition in the recorded requests and responses.
     pub partition: u32,
     /// The offset at which the rule is violated; -1 without one.
@@ -99,7 +99,7 @@ pub struct Violation {
 }
 
 impl Violation {
-    pub(crate) fn new(class: Class, partition: u32, offset: i64, value: u64, what: String) -> Violation {
+    pub(crate) fn new(class: ViolationClass, partition: u32, offset: i64, value: u64, what: String) -> Violation {
         Violation { class, partition, offset, value, what }
     }
 }

@@ -5,12 +5,12 @@
 #[allow(dead_code, reason = "each test binary uses a part of the module")]
 mod histories;
 
-use histories::{History, P, Q, entry, run, v};
-use verdict::{Class, Damage, Durability, Event, Kind, MARKER, Options, Phase, flags};
+use histories::{HistoryBuilder, P, Q, entry, run, v};
+use verdict::{Damage, Durability, Event, Kind, MARKER, Options, Phase, ViolationClass, flags};
 
 /// A test case: the violation, the options to check with, and a function that makes the history, either invalid (`true`) or
 /// corrected.
-type Case = (Class, Options, fn(&mut History, bool));
+type Case = (ViolationClass, Options, fn(&mut HistoryBuilder, bool));
 
 const STRICT: Options = Options {
     durability: Durability::Synced,
@@ -37,53 +37,53 @@ fn cases() -> Vec<Case> {
 
 fn of_records() -> Vec<Case> {
     vec![
-        (Class::InconsistentOffsets, STRICT, |h, bad| {
+        (ViolationClass::InconsistentOffsets, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.send(2, P, 0, 1, 1);
             h.poll(3, P, 0, run(0, &[v(if bad { 2 } else { 1 }, 0)]));
             h.last(P, 0, &[v(1, 0), v(2, 0)]);
         }),
-        (Class::Duplicate, STRICT, |h, bad| {
+        (ViolationClass::Duplicate, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.send(1, P, 1, 1, if bad { 2 } else { 1 });
             h.last(P, 0, &(if bad { vec![v(1, 0), v(1, 0), v(1, 1)] } else { vec![v(1, 0), v(1, 1)] }));
         }),
-        (Class::Duplicate, STRICT, |h, bad| {
+        (ViolationClass::Duplicate, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.sent(1, P, Phase::Ok, 0, i64::from(bad));
             h.last(P, 0, &[v(1, 0)]);
         }),
-        (Class::FailedWriteRead, STRICT, |h, bad| {
+        (ViolationClass::FailedWriteRead, STRICT, |h, bad| {
             h.sending(1, P, -1, 0, 1);
             h.sent(1, P, if bad { Phase::Fail } else { Phase::Info }, 0, -1);
             h.last(P, 0, &[v(1, 0)]);
         }),
-        (Class::Phantom, STRICT, |h, bad| {
+        (ViolationClass::Phantom, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.last(P, 0, &(if bad { vec![v(1, 0), v(7, 7)] } else { vec![v(1, 0)] }));
         }),
-        (Class::Misrouted, STRICT, |h, bad| {
+        (ViolationClass::Misrouted, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.send(1, Q, 1, 1, 0);
             h.poll(2, Q, 0, run(0, &[v(1, u64::from(!bad))]));
             h.last(P, 0, &[v(1, 0)]);
             h.last(Q, 0, &[v(1, 1)]);
         }),
-        (Class::Corrupt, STRICT, |h, bad| {
+        (ViolationClass::Corrupt, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             let mut read = entry(0, v(1, 0));
             read.checksum ^= u32::from(bad);
             h.poll(2, P, 0, vec![read]);
             h.last(P, 0, &[v(1, 0)]);
         }),
-        (Class::Corrupt, STRICT, |h, bad| {
+        (ViolationClass::Corrupt, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             let mut read = entry(0, v(1, 0));
             read.identity ^= u32::from(bad);
             h.poll(2, P, 0, vec![read]);
             h.last(P, 0, &[v(1, 0)]);
         }),
-        (Class::BadChecksum, STRICT, |h, bad| {
+        (ViolationClass::BadChecksum, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.ask(2, Kind::Poll, P, 0, -1);
             let mut event = Event::new(Kind::Poll, Phase::Fail);
@@ -96,36 +96,36 @@ fn of_records() -> Vec<Case> {
 
 fn of_loss() -> Vec<Case> {
     vec![
-        (Class::LostWrite, STRICT, |h, bad| {
+        (ViolationClass::LostWrite, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.crash(Kind::Kill);
             h.last(P, 0, &(if bad { vec![v(1, 0)] } else { vec![v(1, 0), v(1, 1)] }));
         }),
-        (Class::LostWrite, CACHED, |h, bad| {
+        (ViolationClass::LostWrite, CACHED, |h, bad| {
             h.crash(Kind::PowerCut);
             h.send(1, P, 0, 2, 0);
             h.last(P, 0, &(if bad { vec![v(1, 0)] } else { vec![v(1, 0), v(1, 1)] }));
         }),
-        (Class::LostWrite, STRICT, |h, bad| {
+        (ViolationClass::LostWrite, STRICT, |h, bad| {
             h.sending(1, P, 5, 0, 1);
             h.sent(1, P, Phase::Ok, 0, -1);
             h.last(P, 0, &(if bad { vec![] } else { vec![v(1, 0)] }));
         }),
-        (Class::UnstableRead, STRICT, |h, bad| {
+        (ViolationClass::UnstableRead, STRICT, |h, bad| {
             h.sending(1, P, -1, 0, 1);
             h.sent(1, P, Phase::Info, 0, -1);
             h.poll(2, P, 0, run(0, &[v(1, 0)]));
             h.crash(Kind::PowerCut);
             h.last(P, 0, &(if bad { vec![] } else { vec![v(1, 0)] }));
         }),
-        (Class::UnstableRead, Options { recovered_is_durable: true, ..CACHED }, |h, bad| {
+        (ViolationClass::UnstableRead, Options { recovered_is_durable: true, ..CACHED }, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.crash(Kind::PowerCut);
             h.poll(2, P, 0, run(0, &[v(1, 0)]));
             h.crash(Kind::PowerCut);
             h.last(P, 0, &(if bad { vec![] } else { vec![v(1, 0)] }));
         }),
-        (Class::HoleAfterCut, CACHED, |h, bad| {
+        (ViolationClass::HoleAfterCut, CACHED, |h, bad| {
             h.send(1, P, 0, 3, 0);
             h.crash(Kind::PowerCut);
             h.send(1, P, 3, 1, 1);
@@ -133,7 +133,7 @@ fn of_loss() -> Vec<Case> {
             h.poll(2, P, 0, if bad { run(2, &[v(1, 2)]) } else { run(0, &[v(1, 0), v(1, 3)]) });
             h.last(P, 0, &(if bad { vec![v(1, 0), v(1, 3), v(1, 2)] } else { vec![v(1, 0), v(1, 3)] }));
         }),
-        (Class::Gap, STRICT, |h, bad| {
+        (ViolationClass::Gap, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             if !bad {
                 h.send(2, P, 0, 1, 1);
@@ -150,20 +150,20 @@ fn of_loss() -> Vec<Case> {
 
 fn of_damage() -> Vec<Case> {
     vec![
-        (Class::LostWrite, DAMAGED, |h, bad| {
+        (ViolationClass::LostWrite, DAMAGED, |h, bad| {
             (0..3).for_each(|nth| h.send(1, P, nth, 1, nth as i64));
             h.last(P, 0, &[v(1, 0)]);
             if !bad {
                 h.last(P, 2, &[v(1, 2)]);
             }
         }),
-        (Class::Gap, DAMAGED, |h, bad| {
+        (ViolationClass::Gap, DAMAGED, |h, bad| {
             (0..4).for_each(|nth| h.send(1, P, nth, 1, nth as i64));
             h.last(P, 0, &[v(1, 0)]);
             let from = if bad { 3 } else { 2 };
             h.last(P, from, &(from as u64..4).map(|nth| v(1, nth)).collect::<Vec<_>>());
         }),
-        (Class::LostWrite, DAMAGED, |h, bad| {
+        (ViolationClass::LostWrite, DAMAGED, |h, bad| {
             let of = if bad { Q } else { P };
             (0..3).for_each(|nth| h.send(1, of, nth, 1, nth as i64));
             h.last(of, 0, &[v(1, 0)]);
@@ -174,26 +174,26 @@ fn of_damage() -> Vec<Case> {
 
 fn of_deletion() -> Vec<Case> {
     vec![
-        (Class::UnaskedDeletion, STRICT, |h, bad| {
+        (ViolationClass::UnaskedDeletion, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             if !bad {
                 h.delete(1, P, 1);
             }
             h.last(P, 1, &[v(1, 1)]);
         }),
-        (Class::DeletedServed, STRICT, |h, bad| {
+        (ViolationClass::DeletedServed, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.delete(1, P, 1);
             let from = i64::from(!bad);
             h.poll(2, P, from, run(from, &[v(1, from as u64)]));
             h.last(P, 1, &[v(1, 1)]);
         }),
-        (Class::DeletedServed, STRICT, |h, bad| {
+        (ViolationClass::DeletedServed, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.delete(1, P, 1);
             h.last(P, i64::from(!bad), &[v(1, 0), v(1, 1)][usize::from(!bad)..]);
         }),
-        (Class::Unread, STRICT, |h, bad| {
+        (ViolationClass::Unread, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             if !bad {
                 h.last(P, 0, &[v(1, 0)]);
@@ -204,25 +204,25 @@ fn of_deletion() -> Vec<Case> {
 
 fn of_order() -> Vec<Case> {
     vec![
-        (Class::PollSkip, STRICT, |h, bad| {
+        (ViolationClass::PollSkip, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.poll(2, P, 0, if bad { run(1, &[v(1, 1)]) } else { run(0, &[v(1, 0), v(1, 1)]) });
             h.last(P, 0, &[v(1, 0), v(1, 1)]);
         }),
-        (Class::PollNonmonotonic, STRICT, |h, bad| {
+        (ViolationClass::PollNonmonotonic, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.poll(2, P, 0, run(0, &[v(1, 0)]));
             h.poll(2, P, 1, if bad { run(0, &[v(1, 0), v(1, 1)]) } else { run(1, &[v(1, 1)]) });
             h.last(P, 0, &[v(1, 0), v(1, 1)]);
         }),
-        (Class::SendReordered, STRICT, |h, bad| {
+        (ViolationClass::SendReordered, STRICT, |h, bad| {
             h.sending(1, P, 5, 0, 1);
             h.sending(1, P, 5, 1, 1);
             h.sent(1, P, Phase::Ok, 0, i64::from(bad));
             h.sent(1, P, Phase::Ok, 1, i64::from(!bad));
             h.last(P, 0, &[v(1, u64::from(bad)), v(1, u64::from(!bad))]);
         }),
-        (Class::SendReordered, STRICT, |h, bad| {
+        (ViolationClass::SendReordered, STRICT, |h, bad| {
             // The result of the first batch is unknown, but the second one can only be stored after it.
             h.sending(1, P, 5, 0, 1);
             h.sending(1, P, 5, 1, 1);
@@ -230,17 +230,17 @@ fn of_order() -> Vec<Case> {
             h.sent(1, P, Phase::Ok, 1, i64::from(!bad));
             h.last(P, 0, &(if bad { vec![v(1, 1)] } else { vec![v(1, 0), v(1, 1)] }));
         }),
-        (Class::SendReordered, STRICT, |h, bad| {
+        (ViolationClass::SendReordered, STRICT, |h, bad| {
             h.sending(1, P, -1, 0, 2);
             h.sent(1, P, Phase::Info, 0, -1);
             h.last(P, 0, &(if bad { vec![v(1, 1), v(1, 0)] } else { vec![v(1, 0), v(1, 1)] }));
         }),
-        (Class::RealTime, STRICT, |h, bad| {
+        (ViolationClass::RealTime, STRICT, |h, bad| {
             h.send(1, P, 0, 1, i64::from(bad));
             h.send(2, P, 0, 1, i64::from(!bad));
             h.last(P, 0, &(if bad { vec![v(2, 0), v(1, 0)] } else { vec![v(1, 0), v(2, 0)] }));
         }),
-        (Class::BadLedger, STRICT, |h, bad| {
+        (ViolationClass::BadLedger, STRICT, |h, bad| {
             h.send(1, P, 0, 1, 0);
             if bad {
                 h.sending(1, P, -1, 0, 1);
@@ -252,12 +252,12 @@ fn of_order() -> Vec<Case> {
 
 fn of_answers() -> Vec<Case> {
     vec![
-        (Class::EndWentBack, STRICT, |h, bad| {
+        (ViolationClass::EndWentBack, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.lookup(2, P, -1, if bad { 1 } else { 2 }, 0);
             h.last(P, 0, &[v(1, 0), v(1, 1)]);
         }),
-        (Class::EndWentBack, STRICT, |h, bad| {
+        (ViolationClass::EndWentBack, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.ask(2, Kind::Poll, P, 2, -1);
             let mut event = Event::new(Kind::Poll, Phase::Fail);
@@ -265,13 +265,13 @@ fn of_answers() -> Vec<Case> {
             h.event(2, event, Vec::new());
             h.last(P, 0, &[v(1, 0), v(1, 1)]);
         }),
-        (Class::StartWentBack, STRICT, |h, bad| {
+        (ViolationClass::StartWentBack, STRICT, |h, bad| {
             h.send(1, P, 0, 2, 0);
             h.delete(2, P, 1);
             h.lookup(2, P, -2, i64::from(!bad), 0);
             h.last(P, 1, &[v(1, 1)]);
         }),
-        (Class::EpochWentBack, STRICT, |h, bad| {
+        (ViolationClass::EpochWentBack, STRICT, |h, bad| {
             for epoch in [3, if bad { 2 } else { 3 }] {
                 h.ask(2, Kind::Metadata, P, -1, -1);
                 let mut event = Event::new(Kind::Metadata, Phase::Ok);
@@ -279,22 +279,22 @@ fn of_answers() -> Vec<Case> {
                 h.event(2, event, Vec::new());
             }
         }),
-        (Class::WrongLookup, STRICT, |h, bad| {
+        (ViolationClass::WrongLookup, STRICT, |h, bad| {
             h.send(1, P, 0, 3, 0);
             h.lookup(2, P, 1, if bad { 2 } else { 1 }, if bad { 2 } else { 1 });
             h.last(P, 0, &[v(1, 0), v(1, 1), v(1, 2)]);
         }),
-        (Class::WrongLookup, STRICT, |h, bad| {
+        (ViolationClass::WrongLookup, STRICT, |h, bad| {
             h.send(1, P, 0, 3, 0);
             h.lookup(2, P, if bad { 2 } else { 3 }, -1, u64::MAX);
             h.last(P, 0, &[v(1, 0), v(1, 1), v(1, 2)]);
         }),
-        (Class::WrongLookup, STRICT, |h, bad| {
+        (ViolationClass::WrongLookup, STRICT, |h, bad| {
             h.send(1, P, 0, 3, 0);
             h.lookup(2, P, -3, 2, if bad { 1 } else { 2 });
             h.last(P, 0, &[v(1, 0), v(1, 1), v(1, 2)]);
         }),
-        (Class::Stuck, Options { progress_within_ns: Some(1_000_000), ..STRICT }, |h, bad| {
+        (ViolationClass::Stuck, Options { progress_within_ns: Some(1_000_000), ..STRICT }, |h, bad| {
             h.send(1, P, 0, 1, 0);
             h.crash(Kind::Kill);
             h.ask(2, Kind::Poll, P, 0, -1);
@@ -308,27 +308,27 @@ fn of_answers() -> Vec<Case> {
 /// Returns cases in which client 1 writes transactions to the partitions `P` and `Q`.
 fn of_transactions() -> Vec<Case> {
     vec![
-        (Class::AbortedRead, STRICT, |h, bad| {
+        (ViolationClass::AbortedRead, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.end(1, if bad { Kind::Abort } else { Kind::Commit }, Phase::Ok);
             h.poll_committed(2, P, 0, run(0, &[v(1, 0)]));
             h.last_committed(P, &[v(1, 0), MARKER], &(if bad { vec![v(1, 0)] } else { vec![] }), 2);
         }),
-        (Class::AbortedRead, STRICT, |h, bad| {
+        (ViolationClass::AbortedRead, STRICT, |h, bad| {
             // The client ended without asking to commit its transaction.
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.last_committed(P, &[v(1, 0), MARKER], &(if bad { vec![] } else { vec![v(1, 0)] }), 2);
         }),
-        (Class::EarlyRead, STRICT, |h, bad| {
+        (ViolationClass::EarlyRead, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.poll_committed(2, P, 0, if bad { run(0, &[v(1, 0)]) } else { vec![] });
             h.end(1, Kind::Commit, Phase::Ok);
             h.last_committed(P, &[v(1, 0), MARKER], &[], 2);
         }),
-        (Class::TornTransaction, STRICT, |h, bad| {
+        (ViolationClass::TornTransaction, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.send(1, Q, 1, 1, 0);
@@ -337,19 +337,19 @@ fn of_transactions() -> Vec<Case> {
             h.last_committed(P, &[v(1, 0), MARKER], &hidden, 2);
             h.last_committed(Q, &[v(1, 1), MARKER], &hidden, 2);
         }),
-        (Class::LostTransaction, STRICT, |h, bad| {
+        (ViolationClass::LostTransaction, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 2, 0);
             h.end(1, Kind::Commit, Phase::Ok);
             h.last_committed(P, &[v(1, 0), v(1, 1), MARKER], &(if bad { vec![v(1, 0), v(1, 1)] } else { vec![] }), 3);
         }),
-        (Class::HeldBack, STRICT, |h, bad| {
+        (ViolationClass::HeldBack, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.end(1, Kind::Abort, Phase::Ok);
             h.last_committed(P, &[v(1, 0), MARKER], &[v(1, 0)], if bad { 0 } else { 2 });
         }),
-        (Class::PollSkip, STRICT, |h, bad| {
+        (ViolationClass::PollSkip, STRICT, |h, bad| {
             h.begin(1);
             h.send(1, P, 0, 1, 0);
             h.end(1, if bad { Kind::Commit } else { Kind::Abort }, Phase::Ok);
@@ -357,7 +357,7 @@ fn of_transactions() -> Vec<Case> {
             h.poll_committed(3, P, 0, run(2, &[v(2, 0)]));
             h.last_committed(P, &[v(1, 0), MARKER, v(2, 0)], &(if bad { vec![] } else { vec![v(1, 0)] }), 3);
         }),
-        (Class::PollSkip, STRICT, |h, bad| {
+        (ViolationClass::PollSkip, STRICT, |h, bad| {
             // A record that belongs to no transaction, between those of one that was aborted.
             h.begin(1);
             h.send(1, P, 0, 1, 0);
@@ -365,7 +365,7 @@ fn of_transactions() -> Vec<Case> {
             h.end(1, Kind::Abort, Phase::Ok);
             h.last_committed(P, &[v(1, 0), v(2, 0), MARKER], &[v(1, 0), v(if bad { 2 } else { 1 }, 0)], 3);
         }),
-        (Class::PollSkip, STRICT, |h, bad| {
+        (ViolationClass::PollSkip, STRICT, |h, bad| {
             // Other consumers get the records of aborted transactions.
             h.begin(1);
             h.send(1, P, 0, 1, 0);
@@ -380,20 +380,20 @@ fn of_transactions() -> Vec<Case> {
 /// Returns cases in which transactions process the records of partition `P` for a group, and write to `Q`.
 fn of_processing() -> Vec<Case> {
     /// Adds three records to `P`, and a transaction of client 2 that processes the first two.
-    fn given(h: &mut History, ends: Kind) {
+    fn given(h: &mut HistoryBuilder, ends: Kind) {
         h.send(1, P, 0, 3, 0);
         h.begin(2);
         h.process(2, P, 0, 2);
         h.send(2, Q, 0, 1, 0);
         h.end(2, ends, Phase::Ok);
     }
-    fn last(h: &mut History, hidden: &[u64], offset: i64) {
+    fn last(h: &mut HistoryBuilder, hidden: &[u64], offset: i64) {
         h.last_committed(P, &[v(1, 0), v(1, 1), v(1, 2)], &[], 3);
         h.last_committed(Q, &[v(2, 0), MARKER, v(3, 0), MARKER], hidden, 4);
         h.last_offset(P, offset);
     }
     vec![
-        (Class::ProcessedTwice, STRICT, |h, bad| {
+        (ViolationClass::ProcessedTwice, STRICT, |h, bad| {
             given(h, Kind::Commit);
             h.begin(3);
             h.process(3, P, if bad { 1 } else { 2 }, 3);
@@ -401,7 +401,7 @@ fn of_processing() -> Vec<Case> {
             h.end(3, Kind::Commit, Phase::Ok);
             last(h, &[], 3);
         }),
-        (Class::NeverProcessed, STRICT, |h, bad| {
+        (ViolationClass::NeverProcessed, STRICT, |h, bad| {
             given(h, Kind::Abort);
             h.begin(3);
             h.process(3, P, if bad { 2 } else { 0 }, 3);
@@ -410,7 +410,7 @@ fn of_processing() -> Vec<Case> {
             h.end(3, Kind::Commit, Phase::Info);
             last(h, &[v(2, 0)], 3);
         }),
-        (Class::TornTransaction, STRICT, |h, bad| {
+        (ViolationClass::TornTransaction, STRICT, |h, bad| {
             given(h, Kind::Commit);
             h.begin(3);
             h.process(3, P, 2, 3);
@@ -419,7 +419,7 @@ fn of_processing() -> Vec<Case> {
             h.end(3, Kind::Abort, Phase::Ok);
             last(h, &[v(3, 0)], if bad { 3 } else { 2 });
         }),
-        (Class::TornTransaction, STRICT, |h, bad| {
+        (ViolationClass::TornTransaction, STRICT, |h, bad| {
             given(h, Kind::Commit);
             h.begin(3);
             h.process(3, P, 2, 3);
@@ -434,16 +434,16 @@ fn of_processing() -> Vec<Case> {
 #[test]
 fn each_violation_is_reported_and_its_corrected_history_is_valid() {
     for (index, (class, options, make)) in cases().into_iter().enumerate() {
-        let mut bad = History::default();
+        let mut bad = HistoryBuilder::default();
         make(&mut bad, true);
         let verdict = bad.judge(&options);
         assert!(verdict.found.contains_key(&class), "case {index}, {class}:\n{verdict}");
         assert!(
-            !verdict.around.is_empty() || class == Class::Stuck || class == Class::EpochWentBack,
+            !verdict.around.is_empty() || class == ViolationClass::Stuck || class == ViolationClass::EpochWentBack,
             "{index}: {class}"
         );
 
-        let mut right = History::default();
+        let mut right = HistoryBuilder::default();
         make(&mut right, false);
         let verdict = right.judge(&options);
         assert!(verdict.is_valid(), "case {index}, {class} put right:\n{verdict}");
@@ -452,7 +452,7 @@ fn each_violation_is_reported_and_its_corrected_history_is_valid() {
 
 #[test]
 fn every_class_has_an_invalid_history() {
-    let mut classes: Vec<Class> = cases().into_iter().map(|(class, ..)| class).collect();
+    let mut classes: Vec<ViolationClass> = cases().into_iter().map(|(class, ..)| class).collect();
     classes.sort();
     classes.dedup();
     assert_eq!(classes.len(), 31, "expected a history for each of the 31 classes, got {classes:?}");
@@ -460,7 +460,7 @@ fn every_class_has_an_invalid_history() {
 
 #[test]
 fn a_ledger_ends_before_a_partly_written_event() {
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     history.send(1, P, 0, 2, 0);
     history.last(P, 0, &[v(1, 0), v(1, 1)]);
     let ledgers = history.ledgers();
@@ -478,19 +478,19 @@ fn a_ledger_ends_before_a_partly_written_event() {
 
 #[test]
 fn a_power_cut_may_lose_the_last_records_in_page_cache_mode_only() {
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     history.send(1, P, 0, 2, 0);
     history.crash(Kind::PowerCut);
     history.send(1, P, 2, 1, 1);
     history.last(P, 0, &[v(1, 0), v(1, 2)]);
     let verdict = history.judge(&CACHED);
     assert!(verdict.is_valid() && verdict.counts.lost_to_cuts == 1, "{verdict}");
-    assert!(history.judge(&STRICT).found.contains_key(&Class::InconsistentOffsets));
+    assert!(history.judge(&STRICT).found.contains_key(&ViolationClass::InconsistentOffsets));
 }
 
 #[test]
 fn a_record_sent_again_after_a_power_cut_may_get_another_offset() {
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     history.sending(1, P, 5, 0, 1);
     history.send(2, P, 0, 1, 0);
     history.poll(3, P, 0, run(0, &[v(2, 0), v(1, 0)]));
@@ -507,7 +507,7 @@ fn a_record_sent_again_after_a_power_cut_may_get_another_offset() {
 #[test]
 fn a_record_sent_again_may_get_its_old_offset_back_after_a_second_power_cut() {
     for is_again in [true, false] {
-        let mut history = History::default();
+        let mut history = HistoryBuilder::default();
         history.sending(1, P, if is_again { 5 } else { -1 }, 0, 1);
         history.poll(3, P, 0, run(0, &[v(1, 0)]));
         history.crash(Kind::PowerCut);
@@ -522,19 +522,19 @@ fn a_record_sent_again_may_get_its_old_offset_back_after_a_second_power_cut() {
 
 #[test]
 fn a_power_cut_may_undo_a_deletion_in_page_cache_mode() {
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     history.send(1, P, 0, 2, 0);
     history.delete(1, P, 1);
     history.crash(Kind::PowerCut);
     history.last(P, 0, &[v(1, 0), v(1, 1)]);
     let verdict = history.judge(&CACHED);
     assert!(verdict.is_valid(), "{verdict}");
-    assert!(history.judge(&STRICT).found.contains_key(&Class::DeletedServed));
+    assert!(history.judge(&STRICT).found.contains_key(&ViolationClass::DeletedServed));
 }
 
 #[test]
 fn a_refused_fetch_far_above_the_end_does_not_limit_the_end() {
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     history.send(1, P, 0, 2, 0);
     history.ask(2, Kind::Poll, P, 500, -1);
     let mut event = Event::new(Kind::Poll, Phase::Fail);

@@ -7,7 +7,7 @@ mod histories;
 
 use std::time::Instant;
 
-use histories::{History, entry, run, v};
+use histories::{HistoryBuilder, entry, run, v};
 use verdict::{Durability, Event, Kind, MARKER, Options, Phase};
 
 const HISTORIES: u64 = 10_000;
@@ -29,8 +29,8 @@ impl Random {
 /// A model of a correct broker with two partitions, its clients, and kills and power cuts. It creates random histories without a
 /// violation.
 #[derive(Default)]
-struct Model {
-    history: History,
+struct BrokerModel {
+    history: HistoryBuilder,
     logs: [Vec<u64>; 2],
     starts: [usize; 2],
     counters: [u64; 3],
@@ -38,7 +38,7 @@ struct Model {
     reset: bool,
 }
 
-impl Model {
+impl BrokerModel {
     fn step(&mut self, random: &mut Random, lossy: bool) {
         match random.below(12) {
             0..=4 => self.send(random),
@@ -118,7 +118,7 @@ impl Model {
 fn ten_thousand_valid_histories_are_accepted() {
     for seed in 0..HISTORIES {
         let (mut random, lossy) = (Random(seed), seed % 2 == 0);
-        let mut model = Model::default();
+        let mut model = BrokerModel::default();
         (0..10 + random.below(80)).for_each(|_| model.step(&mut random, lossy));
         for at in 0..2 {
             let start = model.starts[at];
@@ -133,7 +133,7 @@ fn ten_thousand_valid_histories_are_accepted() {
 
 /// A model of a correct broker whose clients process the records of partition 0 in transactions, and write to the partitions 1 and 2.
 struct TransactionModel {
-    history: History,
+    history: HistoryBuilder,
     /// The values in the partitions 1 and 2, with [`MARKER`] for a marker.
     logs: [Vec<u64>; 2],
     hidden: Vec<u64>,
@@ -147,7 +147,7 @@ const INPUTS: u64 = 40;
 
 impl TransactionModel {
     fn new() -> TransactionModel {
-        let mut history = History::default();
+        let mut history = HistoryBuilder::default();
         history.send(9, 0, 0, INPUTS, 0);
         let (logs, open_from) = (Default::default(), Default::default());
         TransactionModel { history, logs, hidden: Vec::new(), open_from, counters: [0; 2], processed: 0 }
@@ -222,7 +222,7 @@ fn thousands_of_valid_transactions_are_accepted() {
 #[test]
 fn a_million_records_are_checked() {
     let millions = std::env::var("OTTLA_VERDICT_MILLIONS").ok().map_or(1, |millions| millions.parse().unwrap());
-    let mut history = History::default();
+    let mut history = HistoryBuilder::default();
     let records = RECORDS * millions;
     let batch = 10;
     for first in (0..records).step_by(batch as usize) {

@@ -8,11 +8,11 @@ use anyhow::{Result, anyhow};
 
 use super::nodes::Nodes;
 use super::results::{Figures, percentiles};
-use crate::load::producer::{Acknowledgements, OLDEST, request};
+use crate::load::producer::{AckReader, OLDEST, request};
 use crate::load::record_values::{batch, random};
 use crate::load::setup_requests::{connect, delete};
 use crate::load::workload::PER_SECOND;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const VALUE_BYTES: usize = 100;
 /// The duration of each round in seconds.
@@ -31,11 +31,11 @@ pub fn measure(nodes: &Nodes, rounds: usize) -> Result<Figures> {
 
 /// Sends 1,000 records per second for `seconds` seconds, each in its own request. Returns the time in nanoseconds from the moment at
 /// which each record was due until its acknowledgement.
-pub fn latencies(leader: &Target, topic: &str, seconds: u64) -> Result<Vec<u64>> {
+pub fn latencies(leader: &MeasuredServer, topic: &str, seconds: u64) -> Result<Vec<u64>> {
     let total = PER_SECOND * seconds;
     let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
     let mut socket = connect(leader)?;
-    let mut acknowledgements = Acknowledgements::new(socket.try_clone()?, topic, OLDEST);
+    let mut acknowledgements = AckReader::new(socket.try_clone()?, topic, OLDEST);
     let begin = Instant::now() + Duration::from_millis(50);
     let due = |n: u64| begin + Duration::from_nanos(n * 1_000_000_000 / PER_SECOND);
     thread::scope(|scope| {

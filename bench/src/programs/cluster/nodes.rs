@@ -20,7 +20,7 @@ use kafka_protocol::messages::{
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::{Connection, error_name};
 use crate::servers::broker_process::{Broker, PATIENCE, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The number of nodes, and of the replicas of each partition.
 pub const COUNT: usize = 3;
@@ -73,8 +73,8 @@ impl Nodes {
     }
 
     /// Returns the address and the process of the node with this id.
-    pub fn target(&self, id: i32) -> Result<Target> {
-        Target::of(&self.0[id as usize - 1])
+    pub fn target(&self, id: i32) -> Result<MeasuredServer> {
+        MeasuredServer::of(&self.0[id as usize - 1])
     }
 
     /// Returns the node with this id, to kill, stop or start it.

@@ -42,7 +42,7 @@ impl Fault {
 }
 
 /// A write that was acknowledged in the end.
-pub struct Write {
+pub struct AcknowledgedWrite {
     partition: i32,
     begun: Instant,
     /// The time from the first attempt until the acknowledgement.
@@ -82,7 +82,7 @@ pub fn measure(nodes: &mut Nodes, fault: Fault, name: &str, faults: usize) -> Re
 
 /// Ends the node with this id while writers use all partitions of `topic`, which the node leads. Returns the writes that were
 /// acknowledged after that, up to one of each partition that began without the node.
-fn during(nodes: &mut Nodes, fault: Fault, id: i32, topic: &str) -> Result<Vec<Write>> {
+fn during(nodes: &mut Nodes, fault: Fault, id: i32, topic: &str) -> Result<Vec<AcknowledgedWrite>> {
     let (addresses, is_over) = (nodes.addresses(), AtomicBool::new(false));
     let (sender, writes) = channel();
     scope(|scope| {
@@ -104,7 +104,7 @@ fn during(nodes: &mut Nodes, fault: Fault, id: i32, topic: &str) -> Result<Vec<W
 }
 
 /// Receives writes until each partition has one that began after `since`.
-fn collect(writes: &Receiver<Write>, since: Instant) -> Result<Vec<Write>> {
+fn collect(writes: &Receiver<AcknowledgedWrite>, since: Instant) -> Result<Vec<AcknowledgedWrite>> {
     let (mut seen, mut done) = (Vec::new(), [false; PARTITIONS as usize]);
     while done.contains(&false) {
         let write = writes.recv_timeout(PATIENCE).context("a partition takes no writes")?;
@@ -115,7 +115,13 @@ fn collect(writes: &Receiver<Write>, since: Instant) -> Result<Vec<Write>> {
 }
 
 /// Writes records to one partition until `is_over`, one after the other, and repeats those that fail.
-pub fn write(addresses: &[String], topic: &str, partition: i32, is_over: &AtomicBool, writes: &Sender<Write>) {
+pub fn write(
+    addresses: &[String],
+    topic: &str,
+    partition: i32,
+    is_over: &AtomicBool,
+    writes: &Sender<AcknowledgedWrite>,
+) {
     let records = batch(&random(100), 100);
     let mut leader = None;
     while !is_over.load(Relaxed) {
@@ -129,7 +135,7 @@ pub fn write(addresses: &[String], topic: &str, partition: i32, is_over: &Atomic
             sleep(RETRY);
         }
         // The receiver may have seen enough.
-        let _ = writes.send(Write { partition, begun, took: begun.elapsed(), errors });
+        let _ = writes.send(AcknowledgedWrite { partition, begun, took: begun.elapsed(), errors });
         sleep(PACE);
     }
 }

@@ -5,11 +5,11 @@ use anyhow::Result;
 
 use super::nodes::Nodes;
 use super::results::Figures;
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::setup_requests::REMOVAL;
 use crate::load::workload::{BULK, Unit, Workload};
 use crate::load::{consumer, producer, setup_requests};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// 1 GB of values of 1 KiB.
 const LARGE: Workload = Workload { name: "1 KiB", requests: 10_000, ..BULK };
@@ -58,11 +58,14 @@ fn run(nodes: &Nodes, workload: &Workload) -> Result<Costs> {
     nodes.create(REPLICATED, 1, &[1, 2, 3])?;
     nodes.create(ALONE, 1, &[1])?;
     leader.wait_until_idle(REMOVAL)?;
-    let used = |followers: &[Target; 2]| Ok::<_, anyhow::Error>([followers[0].cpu_ns()?, followers[1].cpu_ns()?]);
+    let used =
+        |followers: &[MeasuredServer; 2]| Ok::<_, anyhow::Error>([followers[0].cpu_ns()?, followers[1].cpu_ns()?]);
     let before = used(&followers)?;
     let led = producer::run(&leader, REPLICATED, workload)?;
     let after = used(&followers)?;
-    let cost = |cpu_ns| Run { cpu_ns, records: led.records, bytes: led.bytes, ..Run::default() }.cost(workload.unit);
+    let cost = |cpu_ns| {
+        RunResult { cpu_ns, records: led.records, bytes: led.bytes, ..RunResult::default() }.cost(workload.unit)
+    };
     let costs = Costs {
         leader: led.cost(workload.unit),
         followers: [cost(after[0] - before[0]), cost(after[1] - before[1])],

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::report::{Report, rounded};
 
 const COLUMNS: &[&str] = &["measurement", "unit", "ottla", "kafka", "ottla / kafka"];
@@ -51,7 +51,7 @@ impl Results {
 /// need more times than there are.
 pub fn percentiles(name: &str, mut times_ns: Vec<u64>) -> Figures {
     times_ns.sort_unstable();
-    let times = Run { latencies_ns: times_ns, ..Run::default() };
+    let times = RunResult { latencies_ns: times_ns, ..RunResult::default() };
     let percentile = |(text, share): (&str, f64)| {
         let figure = times.latency_ns(share)?;
         Some((format!("{name}, {text}"), "ms", figure as f64 / 1e6))

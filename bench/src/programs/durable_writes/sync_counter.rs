@@ -6,16 +6,16 @@ use anyhow::{Context as _, Result};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// A running strace that counts the syncs of a process; `None` if strace is not installed.
-pub struct Tracer(Option<Child>);
+pub struct SyncCounter(Option<Child>);
 
-impl Tracer {
+impl SyncCounter {
     /// Attaches strace to the process `pid`, to count its syncs from now on.
-    pub fn attach(pid: u32) -> Tracer {
+    pub fn attach(pid: u32) -> SyncCounter {
         let mut strace = Command::new("strace");
         strace.args(["-f", "-c", "-e", "trace=fdatasync,fsync,syncfs,msync", "-p", &pid.to_string()]);
         let child = strace.stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
         // Calls before strace has attached to all threads are not counted. In a run of two seconds these are few.
-        Tracer(child.ok())
+        SyncCounter(child.ok())
     }
 
     /// Stops strace and returns the number of syncs that it has counted; `None` without strace or without syncs.

@@ -9,7 +9,7 @@ use crate::load::consumer::Consumer;
 use crate::load::producer::{OLDEST, request};
 use crate::load::record_values::{batch, random};
 use crate::load::tls_connection;
-use crate::load::tls_connection::{Encryption, Link};
+use crate::load::tls_connection::{ClientTls, PlainOrTlsStream};
 
 /// The size of a record's value in bytes.
 pub const VALUE_BYTES: usize = 1024;
@@ -21,7 +21,7 @@ const IN_FLIGHT: u64 = 5;
 const CLIENTS: usize = 4;
 
 /// Sends `requests` produce requests with one batch each to `topic`, and waits for all acknowledgements.
-pub fn produce(link: &mut Link, topic: &str, requests: u64) -> Result<()> {
+pub fn produce(link: &mut PlainOrTlsStream, topic: &str, requests: u64) -> Result<()> {
     let batch = batch(&random(VALUE_BYTES * BATCH_RECORDS), VALUE_BYTES);
     let frame = request(topic, &batch, -1, OLDEST);
     for sent in 0..requests {
@@ -35,7 +35,7 @@ pub fn produce(link: &mut Link, topic: &str, requests: u64) -> Result<()> {
 }
 
 /// Reads the response to a produce request with one partition of `topic`, which must have no error.
-fn acknowledge(link: &mut Link, topic: &str) -> Result<()> {
+fn acknowledge(link: &mut PlainOrTlsStream, topic: &str) -> Result<()> {
     let mut size = [0; 4];
     link.read_exact(&mut size)?;
     let mut response = vec![0; u32::from_be_bytes(size) as usize];
@@ -47,7 +47,7 @@ fn acknowledge(link: &mut Link, topic: &str) -> Result<()> {
 }
 
 /// Reads all `records` records of `topic` over the connection `link`.
-pub fn consume(link: Link, topic: &str, records: u64) -> Result<()> {
+pub fn consume(link: PlainOrTlsStream, topic: &str, records: u64) -> Result<()> {
     let mut consumer = Consumer::over(link, topic);
     while consumer.offset < records as i64 {
         consumer.fetch()?;
@@ -56,7 +56,7 @@ pub fn consume(link: Link, topic: &str, records: u64) -> Result<()> {
 }
 
 /// Opens `count` connections to the listener at `address`, each with one request, and closes them again.
-pub fn connect(address: &str, encryption: Option<&Arc<Encryption>>, count: usize) -> Result<()> {
+pub fn connect(address: &str, encryption: Option<&Arc<ClientTls>>, count: usize) -> Result<()> {
     let client = || {
         (0..count / CLIENTS).try_for_each(|_| tls_connection::open(address, encryption.map(AsRef::as_ref)).map(drop))
     };

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::workload::Unit;
 use crate::report::{Report, rounded};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] =
     &["case", "server", "connection", "unit", "median", "best", "per second", "of plain + cipher", "of kafka", "runs"];
@@ -35,7 +35,7 @@ struct Line {
     case: Case,
     server: String,
     is_encrypted: bool,
-    runs: Vec<Run>,
+    runs: Vec<RunResult>,
 }
 
 impl Case {
@@ -51,7 +51,7 @@ impl Case {
         if self == Case::Connect { "CPU us each" } else { "CPU s/GB" }
     }
 
-    fn cost(self, run: &Run) -> f64 {
+    fn cost(self, run: &RunResult) -> f64 {
         match self {
             Case::Produce | Case::Consume => run.cost(Unit::PerGigabyte),
             Case::Connect => run.cost(Unit::PerMillion),
@@ -59,7 +59,7 @@ impl Case {
     }
 
     /// Returns the speed of a run in MB or connections per second.
-    fn speed(self, run: &Run) -> f64 {
+    fn speed(self, run: &RunResult) -> f64 {
         let work = if self == Case::Connect { run.records as f64 } else { run.bytes as f64 / 1e6 };
         work / run.wall.as_secs_f64()
     }
@@ -77,7 +77,7 @@ impl Results {
     }
 
     /// Adds a run of `case` on `server`, over an unencrypted or encrypted connection.
-    pub fn add(&mut self, case: Case, server: &Target, is_encrypted: bool, run: Run) {
+    pub fn add(&mut self, case: Case, server: &MeasuredServer, is_encrypted: bool, run: RunResult) {
         let is_it =
             |line: &&mut Line| line.case == case && line.server == server.name && line.is_encrypted == is_encrypted;
         match self.lines.iter_mut().find(is_it) {
@@ -137,7 +137,7 @@ impl Results {
     }
 
     /// Returns the runs of a line without those that only warmed the server up, if there are others.
-    fn counted<'l>(&self, line: &'l Line) -> &'l [Run] {
+    fn counted<'l>(&self, line: &'l Line) -> &'l [RunResult] {
         &line.runs[self.warm_up.min(line.runs.len() - 1)..]
     }
 }

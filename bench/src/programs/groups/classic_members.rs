@@ -15,7 +15,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::protocol_client::raw::{Connection, error_name, framed};
 use crate::servers::broker_process::PATIENCE;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const JOIN: i16 = 9;
 const SYNC: i16 = 5;
@@ -64,14 +64,14 @@ pub struct ClassicMembers {
 
 impl ClassicMembers {
     /// Creates a classic group with `count` members that subscribe to `topic`, and waits until they have their assignments.
-    pub fn join(target: &Target, group: &str, topic: &str, count: usize, partitions: i32) -> ClassicMembers {
+    pub fn join(target: &MeasuredServer, group: &str, topic: &str, count: usize, partitions: i32) -> ClassicMembers {
         let mut members = ClassicMembers::begin_to_join(target, group, topic, count, partitions);
         members.finish_rebalance();
         members
     }
 
     /// Creates each of `groups` with one member. The initial delays of the groups run at the same time.
-    pub fn join_separately(target: &Target, groups: &[String], topic: &str) -> Vec<ClassicMembers> {
+    pub fn join_separately(target: &MeasuredServer, groups: &[String], topic: &str) -> Vec<ClassicMembers> {
         let begin_to_join = |group: &String| ClassicMembers::begin_to_join(target, group, topic, 1, 1);
         let mut alone: Vec<_> = groups.iter().map(begin_to_join).collect();
         alone.iter_mut().for_each(ClassicMembers::finish_rebalance);
@@ -79,7 +79,13 @@ impl ClassicMembers {
     }
 
     /// Creates the members of a group and sends their JoinGroup requests, without waiting for the responses.
-    fn begin_to_join(target: &Target, group: &str, topic: &str, count: usize, partitions: i32) -> ClassicMembers {
+    fn begin_to_join(
+        target: &MeasuredServer,
+        group: &str,
+        topic: &str,
+        count: usize,
+        partitions: i32,
+    ) -> ClassicMembers {
         find_coordinator(&mut Connection::to(&target.address), group);
         let open = |_| Member { connection: Connection::to(&target.address), id: StrBytes::default() };
         let mut members = ClassicMembers {

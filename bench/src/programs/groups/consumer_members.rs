@@ -13,7 +13,7 @@ use super::classic_members::{find_coordinator, text};
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::{Connection, error_name, framed};
 use crate::servers::broker_process::PATIENCE;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const HEARTBEAT: i16 = 1;
 
@@ -38,7 +38,7 @@ pub struct ConsumerMembers {
 impl ConsumerMembers {
     /// Creates a consumer group (KIP-848) with `count` members that subscribe to `topic`, and waits until all partitions are
     /// assigned.
-    pub fn join(target: &Target, group: &str, topic: &str, count: usize, partitions: i32) -> ConsumerMembers {
+    pub fn join(target: &MeasuredServer, group: &str, topic: &str, count: usize, partitions: i32) -> ConsumerMembers {
         find_coordinator(&mut Connection::to(&target.address), group);
         let open = |at| Member {
             connection: Connection::to(&target.address),

@@ -8,7 +8,7 @@ use super::offsets;
 use super::table_row::row;
 use crate::report::Report;
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::{Beside, Target};
+use crate::servers::measured_server::{ExternalBroker, MeasuredServer};
 
 const COLUMNS: &[&str] = &["broker", "what", "count", "figure", "unit"];
 const TOPIC: &str = "costs";
@@ -18,11 +18,11 @@ const GROUPS: usize = 2_000;
 const MEMBERS: usize = 1_000;
 
 /// Measures Ottla, started with `settings`, and the running brokers `beside`. Only Ottla is also measured after a restart.
-pub fn run(setup: &Setup, settings: &[&str], beside: &[Beside]) -> Result<Report> {
+pub fn run(setup: &Setup, settings: &[&str], beside: &[ExternalBroker]) -> Result<Report> {
     let mut report = Report::new("group-costs", COLUMNS).plotted(&["what", "count", "unit"], "broker", "figure");
     let mut broker = Broker::start(setup, &[settings, offsets::SETTINGS].concat())?;
-    let ottla = Target::of(&broker)?;
-    for target in std::iter::once(ottla).chain(beside.iter().map(Target::beside)) {
+    let ottla = MeasuredServer::of(&broker)?;
+    for target in std::iter::once(ottla).chain(beside.iter().map(MeasuredServer::beside)) {
         target.create_topic(TOPIC, PARTITIONS);
         heartbeats(&target, &mut report)?;
         memory(&target, &mut report)?;
@@ -32,7 +32,7 @@ pub fn run(setup: &Setup, settings: &[&str], beside: &[Beside]) -> Result<Report
     Ok(report)
 }
 
-fn heartbeats(target: &Target, report: &mut Report) -> Result<()> {
+fn heartbeats(target: &MeasuredServer, report: &mut Report) -> Result<()> {
     for protocol in ["classic", "consumer"] {
         let group = format!("heartbeats-{protocol}");
         let mut send_heartbeats: Box<dyn FnMut()> = match protocol {
@@ -55,7 +55,7 @@ fn heartbeats(target: &Target, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
-fn memory(target: &Target, report: &mut Report) -> Result<()> {
+fn memory(target: &MeasuredServer, report: &mut Report) -> Result<()> {
     let kib = |bytes: u64| bytes as f64 / 1024.0;
     let before = target.resident_bytes()?;
     // Each member has its own connection, whose memory is included. The program `connections` measures connections alone.

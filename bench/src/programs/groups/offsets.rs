@@ -13,7 +13,7 @@ use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::Connection;
 use crate::report::Report;
 use crate::servers::broker_process::{Broker, PATIENCE};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The settings with which Ottla compacts the committed offsets soon.
 pub const SETTINGS: &[&str] = &["--set", "offsets.topic.segment.bytes=1048576", "--set", "log.cleaner.backoff.ms=100"];
@@ -27,7 +27,7 @@ fn group(at: usize) -> GroupId {
 }
 
 /// Commits offsets, and measures the CPU time and the memory of each.
-pub fn commit(target: &Target, report: &mut Report) -> Result<()> {
+pub fn commit(target: &MeasuredServer, report: &mut Report) -> Result<()> {
     let (partitions, groups) = OFFSETS;
     let mut connection = Connection::to(&target.address);
     connection.create_topic("many-partitions", partitions);
@@ -64,7 +64,7 @@ pub fn commit(target: &Target, report: &mut Report) -> Result<()> {
 /// Kills the broker when it has compacted the offsets, starts it again, and measures the time from the start of the process until the broker returns the committed offsets of all
 /// groups.
 pub fn restart(broker: &mut Broker, report: &mut Report) -> Result<()> {
-    Target::of(broker)?.wait_until_idle(PATIENCE)?;
+    MeasuredServer::of(broker)?.wait_until_idle(PATIENCE)?;
     broker.kill()?;
     let begin = Instant::now();
     broker.restart()?;

@@ -6,13 +6,13 @@ use anyhow::{Result, ensure};
 
 use super::setup::{Brokers, Figures};
 use crate::load::consumer::{Consumer, request};
-use crate::load::multiplexed_connections::Clients;
+use crate::load::multiplexed_connections::MultiplexedConnections;
 use crate::load::producer;
-use crate::load::producer::{Acknowledgements, OLDEST};
+use crate::load::producer::{AckReader, OLDEST};
 use crate::load::record_values::{batch, random};
 use crate::load::setup_requests::{connect, create};
 use crate::servers::broker_process::Broker;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const TOPIC: &str = "watched";
 const VALUE_BYTES: usize = 100;
@@ -31,10 +31,10 @@ pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
 }
 
 fn case(broker: &Broker, count: usize, table: &mut Figures) -> Result<()> {
-    let server = Target::of(broker)?;
+    let server = MeasuredServer::of(broker)?;
     create(&server, TOPIC)?;
     let empty = broker.resident_bytes()?;
-    let mut clients = Clients::open(&server.address, count)?;
+    let mut clients = MultiplexedConnections::open(&server.address, count)?;
     let (mut fetch, mut producer) = (request(TOPIC), Producer::open(&server)?);
     for n in 0..count {
         clients.send(n, &fetch)?;
@@ -67,7 +67,7 @@ fn case(broker: &Broker, count: usize, table: &mut Figures) -> Result<()> {
 
 /// Waits until each consumer has received the record with offset `record` and sent its next fetch. `offsets` has the offset that
 /// each consumer waits for, and `fetch` is the request to send again.
-fn deliver(clients: &mut Clients, offsets: &mut [i64], record: i64, fetch: &mut [u8]) -> Result<()> {
+fn deliver(clients: &mut MultiplexedConnections, offsets: &mut [i64], record: i64, fetch: &mut [u8]) -> Result<()> {
     let (mut there, patience, begin) = (0, Duration::from_secs(60), Instant::now());
     while there < offsets.len() {
         clients.poll(Duration::from_secs(1), |n, response, out| {
@@ -91,14 +91,14 @@ fn deliver(clients: &mut Clients, offsets: &mut [i64], record: i64, fetch: &mut 
 struct Producer {
     frame: Vec<u8>,
     socket: std::net::TcpStream,
-    acknowledgements: Acknowledgements,
+    acknowledgements: AckReader,
 }
 
 impl Producer {
-    fn open(server: &Target) -> Result<Producer> {
+    fn open(server: &MeasuredServer) -> Result<Producer> {
         let frame = producer::request(TOPIC, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
         let socket = connect(server)?;
-        Ok(Producer { frame, acknowledgements: Acknowledgements::new(socket.try_clone()?, TOPIC, OLDEST), socket })
+        Ok(Producer { frame, acknowledgements: AckReader::new(socket.try_clone()?, TOPIC, OLDEST), socket })
     }
 
     fn send(&mut self) -> Result<()> {

@@ -12,7 +12,7 @@ use crate::load::producer;
 use crate::load::setup_requests::create;
 use crate::load::workload::{Kind, Unit, Workload};
 use crate::servers::broker_process::Broker;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const TOPIC: &str = "growing";
 /// The number of bytes in record values that are written, and then read, to measure a log at one of its sizes.
@@ -36,7 +36,7 @@ const BATCHES: Workload = Workload {
 /// need.
 pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     brokers.each(&[], |broker| {
-        let server = Target::of(&broker)?;
+        let server = MeasuredServer::of(&broker)?;
         create(&server, TOPIC)?;
         let mut requests = 0;
         for &size in &brokers.options.sizes {
@@ -54,7 +54,7 @@ pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
 
 /// Measures the CPU time of produce and fetch requests in a log of `size` GB. `before` is the number of produce requests that
 /// have filled the log so far. Returns the number of produce requests that the measurement added.
-fn measure(broker: &Broker, server: &Target, size: u64, before: u64, table: &mut Figures) -> Result<u64> {
+fn measure(broker: &Broker, server: &MeasuredServer, size: u64, before: u64, table: &mut Figures) -> Result<u64> {
     let more = Workload { requests: MEASURED_BYTES / BATCHES.bytes_of_batch(), ..BATCHES };
     let (run, last) = producer::send(server, TOPIC, &more, 1)?;
     let records = before * BATCHES.batch_records as u64 + more.records();

@@ -6,10 +6,10 @@ use anyhow::Result;
 
 use super::setup::{Brokers, Figures};
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, now_ms};
+use crate::load::topic_fill::{BatchTemplate, now_ms};
 use crate::protocol_client::raw::Connection;
 use crate::servers::broker_process::Broker;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// Measures the memory and the open files that idle partitions take in each broker, for each number of partitions from the
 /// options: when they are new, after one write to each, and after a restart.
@@ -42,18 +42,18 @@ fn case(mut broker: Broker, count: usize, table: &mut Figures) -> Result<()> {
     let begin = Instant::now();
     let mut connection = Connection::open(&broker);
     topics.iter().for_each(|(name, count)| connection.create_topic(name, *count));
-    let target = Target::of(&broker)?;
+    let target = MeasuredServer::of(&broker)?;
     topics.iter().try_for_each(|(name, count)| target.log_end_offsets(name, *count).map(drop))?;
     let created = begin.elapsed();
     note(&broker, "created")?;
-    let batch = Batches::of(1).at(now_ms());
+    let batch = BatchTemplate::of(1).at(now_ms());
     let targets = topic_fill::partitions_of(&topics).map(|(topic, partition)| (topic, partition, batch.clone()));
     topic_fill::send(&mut connection, targets)?;
     note(&broker, "each written once")?;
     let stopped = broker.stop()?;
     let begin = Instant::now();
     broker.restart()?;
-    let target = Target::of(&broker)?;
+    let target = MeasuredServer::of(&broker)?;
     topics.iter().try_for_each(|(name, count)| target.log_end_offsets(name, *count).map(drop))?;
     let started = begin.elapsed();
     note(&broker, "after a restart")?;

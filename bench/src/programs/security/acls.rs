@@ -1,4 +1,4 @@
-//! Measures produce requests with one record each, first with one access rule in the cluster and then with 10,000 others.
+//! Measures produce requests with one record each, first with one ACL in the cluster and then with 10,000 others.
 
 use anyhow::{Result, ensure};
 use kafka_protocol::messages::create_acls_request::AclCreation;
@@ -11,18 +11,18 @@ use crate::load::producer;
 use crate::load::setup_requests::{REMOVAL, create, delete};
 use crate::load::workload::{HOT, Workload};
 use crate::protocol_client::raw::Connection;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
-/// The number of access rules about other topics.
+/// The number of ACLs about other topics.
 const RULES: usize = 10_000;
-/// The number of access rules in a request.
+/// The number of ACLs in a request.
 const AT_ONCE: usize = 1_000;
 const TOPIC: &str = "ruled";
 /// Requests with one record each, so that the decision is a large part of the work.
 const REQUESTS: Workload = Workload { requests: 40_000, in_flight: 5, ..HOT };
 
 /// Writes twice, and returns the costs.
-pub fn measure(server: &Target) -> Result<Vec<Figure>> {
+pub fn measure(server: &MeasuredServer) -> Result<Vec<Figure>> {
     let mut connection = Connection::to(&server.address);
     // A rule about the topic itself makes the broker search for others that deny.
     add(&mut connection, &mut std::iter::once((TOPIC.to_owned(), 3, 2)))?;
@@ -60,7 +60,7 @@ fn add(connection: &mut Connection, rules: &mut dyn Iterator<Item = (String, i8,
     Ok(())
 }
 
-fn write(server: &Target) -> Result<f64> {
+fn write(server: &MeasuredServer) -> Result<f64> {
     create(server, TOPIC)?;
     server.wait_until_idle(REMOVAL)?;
     let run = producer::run(server, TOPIC, &REQUESTS)?;

@@ -1,4 +1,4 @@
-//! Measures whether the time of a refused login tells a stranger which users exist.
+//! Measures whether the time of a refused login tells an attacker which users exist.
 
 use std::time::Instant;
 

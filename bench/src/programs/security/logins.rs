@@ -12,10 +12,10 @@ use kafka_protocol::protocol::StrBytes;
 use sasl::{Client, ClientStep, Login, NONCE_LEN, Password, SALT_RANDOM_LEN, SaltedPassword, ScramHash};
 
 use super::figure::Figure;
-use crate::load::cpu_meter::Meter;
+use crate::load::cpu_meter::CpuMeter;
 use crate::load::workload::Unit;
 use crate::protocol_client::raw::Connection;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The number of logins in a run.
 const LOGINS: usize = 2_000;
@@ -26,7 +26,7 @@ pub const USER: &str = "bench";
 const PASSWORD: &str = "benchmark";
 
 /// Adds the user and logs in at `address`, the listener of `server` with SCRAM.
-pub fn measure(server: &Target, address: &str) -> Result<Vec<Figure>> {
+pub fn measure(server: &MeasuredServer, address: &str) -> Result<Vec<Figure>> {
     add_user(server)?;
     let login = Arc::new(Login::Scram {
         hash: ScramHash::Sha512,
@@ -35,7 +35,7 @@ pub fn measure(server: &Target, address: &str) -> Result<Vec<Figure>> {
         is_delegated: false,
     });
     log_in(address, &login)?;
-    let meter = Meter::begin(server)?;
+    let meter = CpuMeter::begin(server)?;
     let client = || (0..LOGINS / CLIENTS).try_for_each(|_| log_in(address, &login));
     thread::scope(|scope| {
         let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
@@ -49,7 +49,7 @@ pub fn measure(server: &Target, address: &str) -> Result<Vec<Figure>> {
     ])
 }
 
-fn add_user(server: &Target) -> Result<()> {
+fn add_user(server: &MeasuredServer) -> Result<()> {
     let salted = SaltedPassword::new(ScramHash::Sha512, &Password::new(PASSWORD), 4096, [7; SALT_RANDOM_LEN]);
     let upsertion = ScramCredentialUpsertion::default()
         .with_name(StrBytes::from_static_str(USER))

@@ -2,7 +2,7 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::thread::park_timeout;
+use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -11,12 +11,12 @@ use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryDat
 use kafka_protocol::protocol::StrBytes;
 
 use super::figure::Figure;
-use crate::load::cpu_meter::Meter;
+use crate::load::cpu_meter::CpuMeter;
 use crate::load::producer::{OLDEST, request};
 use crate::load::record_values::{batch, random};
 use crate::load::setup_requests::{REMOVAL, connect, create, delete};
 use crate::protocol_client::raw::Connection;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The number of clients that pause at the same time.
 const CLIENTS: usize = 200;
@@ -27,7 +27,7 @@ const TOPIC: &str = "limited";
 const QUOTA: f64 = 10_000.0;
 
 /// Lets the clients use up the quota, and returns the CPU time that the server needs while they wait.
-pub fn measure(server: &Target) -> Result<Vec<Figure>> {
+pub fn measure(server: &MeasuredServer) -> Result<Vec<Figure>> {
     create(server, TOPIC)?;
     alter(server, Some(QUOTA))?;
     let frame = request(TOPIC, &batch(&random(10_000), 1000), -1, OLDEST);
@@ -39,8 +39,8 @@ pub fn measure(server: &Target) -> Result<Vec<Figure>> {
         client.read_exact(&mut vec![0; u32::from_be_bytes(size) as usize])?;
         client.write_all(&frame)?;
     }
-    let meter = Meter::begin(server)?;
-    park_timeout(OBSERVED);
+    let meter = CpuMeter::begin(server)?;
+    sleep(OBSERVED);
     let run = meter.end(1, 0, Vec::new())?;
     drop(clients);
     alter(server, None)?;
@@ -50,7 +50,7 @@ pub fn measure(server: &Target) -> Result<Vec<Figure>> {
     Ok(vec![("paused client", "CPU us per second", each_second)])
 }
 
-fn alter(server: &Target, quota: Option<f64>) -> Result<()> {
+fn alter(server: &MeasuredServer, quota: Option<f64>) -> Result<()> {
     let everybody = EntityData::default().with_entity_type(StrBytes::from_static_str("user")).with_entity_name(None);
     let op = OpData::default()
         .with_key(StrBytes::from_static_str("producer_byte_rate"))

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use super::summary::Results;
 use crate::load::consumer::Consumer;
-use crate::load::cpu_meter::{Meter, Run};
+use crate::load::cpu_meter::{CpuMeter, RunResult};
 use crate::load::producer;
 use crate::load::setup_requests::create;
 use crate::load::workload::Workload;
 use crate::report::rounded;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The name of the metric that counts the bytes which Ottla sent with `sendfile`.
 const BY_SENDFILE: &str = "ottla_loop_sendfile_bytes_total";
@@ -20,7 +20,7 @@ const BY_SENDFILE: &str = "ottla_loop_sendfile_bytes_total";
 /// Writes the records of the workload to the topic. Then, for each number in `consumers`, measures the server's CPU time while so
 /// many consumers read all records at the same time.
 pub fn run(
-    server: &Target,
+    server: &MeasuredServer,
     topic: &str,
     workload: &Workload,
     consumers: &[usize],
@@ -34,9 +34,9 @@ pub fn run(
     Ok(())
 }
 
-fn read(server: &Target, topic: &str, workload: &Workload, consumers: usize) -> Result<Run> {
+fn read(server: &MeasuredServer, topic: &str, workload: &Workload, consumers: usize) -> Result<RunResult> {
     let (disk_before, sendfile_before) = (server.disk_read_bytes()?, server.metric(BY_SENDFILE)?);
-    let meter = Meter::begin(server)?;
+    let meter = CpuMeter::begin(server)?;
     let one = || -> Result<u64> {
         let (mut consumer, mut bytes) = (Consumer::open(server, topic)?, 0);
         while consumer.offset < workload.records() as i64 {

@@ -2,18 +2,18 @@
 
 use anyhow::{Result, ensure};
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::producer;
 use crate::load::setup_requests::create;
 use crate::load::workload::Workload;
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The minimum number of requests that are sent before the measurement, to warm up the server.
 const WARM_LEAST: u64 = 1_000;
 
 /// Measures the CPU time that the server needs for the workload on a topic with `partitions` partitions, with a request to each
 /// partition in turn. Each partition gets a request before the measurement, because a broker may open its log only then.
-pub fn run(server: &Target, topic: &str, workload: &Workload, partitions: i32) -> Result<Run> {
+pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload, partitions: i32) -> Result<RunResult> {
     if server.is_floor() {
         create(server, topic)?;
     } else {

@@ -10,12 +10,12 @@ use kafka_protocol::messages::{CreateTopicsRequest, MetadataRequest};
 use serde_json::json;
 
 use super::summary::Results;
-use crate::load::cpu_meter::{Meter, Run};
+use crate::load::cpu_meter::{CpuMeter, RunResult};
 use crate::load::workload::Unit;
 use crate::protocol_client::calls::topic_name;
 use crate::protocol_client::raw::{Connection, error_name, framed};
 use crate::servers::broker_process::{Broker, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const VERSION: i16 = 12;
 /// The number of topics that one request creates. Apache Kafka creates at most 10,000 metadata records for a request.
@@ -33,7 +33,7 @@ pub fn run(setup: &Setup, kafka: Option<&Path>, topics: usize, results: &mut Res
 }
 
 fn case(broker: &Broker, topics: usize, results: &mut Results) -> Result<()> {
-    let target = Target::of(broker)?;
+    let target = MeasuredServer::of(broker)?;
     let names: Vec<String> = (0..topics).map(|n| format!("topic-{n}")).collect();
     let mut connection = Connection::to(&target.address);
     names.chunks(CREATED_AT_ONCE).try_for_each(|names| create(&mut connection, names))?;
@@ -50,13 +50,13 @@ fn case(broker: &Broker, topics: usize, results: &mut Results) -> Result<()> {
             Ok(begin.elapsed().as_nanos() as u64)
         };
         (0..count / 5).try_for_each(|_| call().map(drop))?;
-        let meter = Meter::begin(&target)?;
+        let meter = CpuMeter::begin(&target)?;
         for _ in 0..count {
             latencies.push(call()?);
         }
         let run = meter.end(0, 0, latencies)?;
         let figure = run.cpu_ns as f64 / 1e3 / count as f64;
-        let run = Run { figure, ..run }.noted("bytes", json!(bytes));
+        let run = RunResult { figure, ..run }.noted("bytes", json!(bytes));
         results.add(&format!("metadata-{topics}-{requested}"), PER_REQUEST, &target, run);
     }
     Ok(())

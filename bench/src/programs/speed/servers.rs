@@ -6,9 +6,9 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context as _, Result, ensure};
 use tempfile::TempDir;
 
-use super::options::{Options, Placement};
+use super::options::{CpuPlacement, Options};
 use crate::servers::broker_process::{Broker, Setup, free_address};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 /// The setting that lets a broker remove the files of a deleted topic at once, so that their memory in the page cache is free for
 /// the next run.
@@ -16,17 +16,17 @@ const FREE_AT_ONCE: &str = "log.segment.delete.delay.ms=0";
 
 /// All servers that the program `speed` measures. When the value is dropped, the servers that it started are stopped.
 pub struct Servers {
-    /// The measured servers: the floor (the minimal server for comparisons), then Ottla, then the others.
-    pub all: Vec<Target>,
-    placement: Placement,
-    _floor: Process,
+    /// The measured servers: the floor, then Ottla, then the others.
+    pub all: Vec<MeasuredServer>,
+    placement: CpuPlacement,
+    _floor: FloorProcess,
     _brokers: Vec<Broker>,
 }
 
-/// The process of the floor (the minimal server for comparisons), with the directory of its log file.
-pub struct Process(Child, #[allow(dead_code, reason = "its file goes with it")] TempDir);
+/// The process of the floor, with the directory of its log file.
+pub struct FloorProcess(Child, #[allow(dead_code, reason = "its file goes with it")] TempDir);
 
-impl Drop for Process {
+impl Drop for FloorProcess {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -34,7 +34,7 @@ impl Drop for Process {
 }
 
 impl Servers {
-    /// Starts the floor (the minimal server for comparisons), Ottla and, if requested, Kafka. Adds the brokers that are running
+    /// Starts the floor, Ottla and, if requested, Kafka. Adds the brokers that are running
     /// already, and assigns the servers to their cores.
     pub fn start(setup: &Setup, options: &Options) -> Result<Servers> {
         let (process, floor) = start_floor(setup)?;
@@ -45,11 +45,11 @@ impl Servers {
         }
         let mut all = vec![floor];
         for broker in &brokers {
-            all.push(Target::of(broker)?);
+            all.push(MeasuredServer::of(broker)?);
         }
-        all.extend(options.beside.iter().map(Target::beside));
+        all.extend(options.beside.iter().map(MeasuredServer::beside));
         let servers = Servers { all, placement: options.placement, _floor: process, _brokers: brokers };
-        if servers.placement == Placement::Split {
+        if servers.placement == CpuPlacement::Split {
             servers.all.iter().try_for_each(|server| pin(server.pid, "1"))?;
             pin(std::process::id(), "0")?;
         }
@@ -59,7 +59,7 @@ impl Servers {
     /// Calls `what` while this process, the load generator, may use all cores of the machine, as may every process that it starts
     /// meanwhile. Afterwards restricts the load generator to its own core again.
     pub fn unpinned<T>(&self, what: impl FnOnce() -> Result<T>) -> Result<T> {
-        if self.placement == Placement::Free {
+        if self.placement == CpuPlacement::Free {
             return what();
         }
         let cores = std::fs::read_to_string("/sys/devices/system/cpu/online")?;
@@ -70,8 +70,8 @@ impl Servers {
     }
 }
 
-/// Starts the floor, the minimal server for comparisons, and waits until it is ready.
-pub fn start_floor(setup: &Setup) -> Result<(Process, Target)> {
+/// Starts the floor and waits until it is ready.
+pub fn start_floor(setup: &Setup) -> Result<(FloorProcess, MeasuredServer)> {
     let home = tempfile::Builder::new().prefix("ottla-floor-").tempdir_in(&setup.dir)?;
     let mut child = Command::new(std::env::current_exe()?)
         .args(["floor", "--listen", "127.0.0.1:0", "--file"])
@@ -82,8 +82,8 @@ pub fn start_floor(setup: &Setup) -> Result<(Process, Target)> {
     let mut line = String::new();
     BufReader::new(child.stdout.take().context("it is piped")?).read_line(&mut line)?;
     let address = line.trim().strip_prefix("ready on ").context("the floor did not start")?.to_owned();
-    let floor = Target { name: "floor".to_owned(), address, pid: child.id(), metrics: None };
-    Ok((Process(child, home), floor))
+    let floor = MeasuredServer { name: "floor".to_owned(), address, pid: child.id(), metrics: None };
+    Ok((FloorProcess(child, home), floor))
 }
 
 /// Restricts all present and future threads of the process `pid` to `cores`, such as `0` or `0-3`.

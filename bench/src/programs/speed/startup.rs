@@ -9,14 +9,14 @@ use serde_json::json;
 
 use super::servers::start_floor;
 use super::summary::Results;
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::topic_fill;
-use crate::load::topic_fill::{Batches, now_ms};
+use crate::load::topic_fill::{BatchTemplate, now_ms};
 use crate::load::workload::Unit;
 use crate::protocol_client::raw::Connection;
 use crate::report::seconds;
 use crate::servers::broker_process::{Broker, PATIENCE, Setup};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const FIRST_RESPONSE: Unit = Unit::Own("ms to response");
 const ALL: Unit = Unit::Own("ms to all");
@@ -24,13 +24,13 @@ const ALL: Unit = Unit::Own("ms to all");
 const RECORDS: usize = 10;
 
 /// Measures the time from the start of a broker's process to its first responses, for Ottla and, if requested, for Kafka. With 0
-/// `partitions`, the floor (the minimal server for comparisons) is measured too.
+/// `partitions`, the floor is measured too.
 pub fn run(setup: &Setup, kafka: Option<&Path>, partitions: usize, results: &mut Results) -> Result<()> {
     if partitions == 0 {
         let begin = Instant::now();
         let (_process, floor) = start_floor(setup)?;
         let first = first_response(&floor.address, begin)?;
-        results.add("start-0", FIRST_RESPONSE, &floor, Run::of(&floor, millis(first))?);
+        results.add("start-0", FIRST_RESPONSE, &floor, RunResult::of(&floor, millis(first))?);
     }
     case(Broker::start(setup, &[])?, partitions, results)?;
     kafka.map_or(Ok(()), |dist| case(Broker::kafka(setup, dist, &[])?, partitions, results))
@@ -40,9 +40,9 @@ fn case(mut broker: Broker, partitions: usize, results: &mut Results) -> Result<
     let topics = topic_fill::topics(partitions);
     let mut connection = Connection::open(&broker);
     topics.iter().for_each(|(name, count)| connection.create_topic(name, *count));
-    let target = Target::of(&broker)?;
+    let target = MeasuredServer::of(&broker)?;
     topics.iter().try_for_each(|(name, count)| target.log_end_offsets(name, *count).map(drop))?;
-    let batch = Batches::of(RECORDS).at(now_ms());
+    let batch = BatchTemplate::of(RECORDS).at(now_ms());
     let targets = topic_fill::partitions_of(&topics).map(|(topic, partition)| (topic, partition, batch.clone()));
     topic_fill::send(&mut connection, targets)?;
     if partitions == 0 {
@@ -65,15 +65,15 @@ fn measure(
     let begin = Instant::now();
     broker.spawn()?;
     let first = first_response(broker.bootstrap(), begin)?;
-    let target = Target::of(broker)?;
+    let target = MeasuredServer::of(broker)?;
     for (topic, count) in topics {
         let ends = target.log_end_offsets(topic, *count)?;
         ensure!(ends.iter().all(|&end| end == RECORDS as i64), "{topic} has lost records");
     }
     let all = begin.elapsed();
-    results.add(name, FIRST_RESPONSE, &target, Run::of(&target, millis(first))?);
+    results.add(name, FIRST_RESPONSE, &target, RunResult::of(&target, millis(first))?);
     if !topics.is_empty() {
-        let run = Run::of(&target, millis(all))?;
+        let run = RunResult::of(&target, millis(all))?;
         let run = run.noted("descriptors", json!(broker.descriptors()?)).noted("stop s", seconds(stop));
         results.add(&format!("{name}-all"), ALL, &target, run);
     }

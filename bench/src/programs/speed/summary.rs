@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::load::cpu_meter::Run;
+use crate::load::cpu_meter::RunResult;
 use crate::load::workload::Unit;
 use crate::report::{Report, rounded};
-use crate::servers::measured_server::Target;
+use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &[
     "case",
@@ -43,7 +43,7 @@ struct Case {
     name: String,
     unit: Unit,
     /// The names of the measured servers, each with all runs of the measurement on that server.
-    servers: Vec<(String, Vec<Run>)>,
+    servers: Vec<(String, Vec<RunResult>)>,
 }
 
 /// One row of the table of results: all runs of one measurement on one server.
@@ -52,12 +52,12 @@ struct Line<'a> {
     server: &'a str,
     best: f64,
     median: f64,
-    runs: &'a [Run],
+    runs: &'a [RunResult],
 }
 
 impl Results {
     /// Adds a run of the measurement with the name `case` on `server`. `unit` is the unit of its result.
-    pub fn add(&mut self, case: &str, unit: Unit, server: &Target, run: Run) {
+    pub fn add(&mut self, case: &str, unit: Unit, server: &MeasuredServer, run: RunResult) {
         let at = self.cases.iter().position(|known| known.name == case).unwrap_or_else(|| {
             self.cases.push(Case { name: case.to_owned(), unit, servers: Vec::new() });
             self.cases.len() - 1
@@ -77,7 +77,7 @@ impl Results {
     pub fn print_new(&mut self, round: usize, rounds: usize) {
         for at in self.unprinted.drain(..) {
             let case = &self.cases[at];
-            let newest = |runs: &[Run]| runs.last().map_or(0.0, |run| run.cost(case.unit));
+            let newest = |runs: &[RunResult]| runs.last().map_or(0.0, |run| run.cost(case.unit));
             let first = case.servers.first().map_or(0.0, |(_, runs)| newest(runs));
             let figures = case.servers.iter().enumerate().map(|(n, (server, runs))| {
                 let figure = newest(runs);
@@ -121,7 +121,7 @@ impl Results {
 
 impl Line<'_> {
     fn cells(&self, of_floor: Value, of_others: String) -> Vec<Value> {
-        let rate = |of: fn(&Run) -> u64| {
+        let rate = |of: fn(&RunResult) -> u64| {
             let per_second = self.runs.iter().map(|run| of(run) as f64 / 1e6 / run.wall.as_secs_f64());
             per_second.filter(|rate| rate.is_finite() && *rate > 0.0).reduce(f64::max).map_or(Value::Null, rounded)
         };
@@ -130,7 +130,7 @@ impl Line<'_> {
             of_runs.sort_unstable();
             of_runs.get(of_runs.len() / 2).map_or(Value::Null, |&ns| rounded(ns as f64 / 1e3))
         };
-        let max = |of: fn(&Run) -> u64| rounded(self.runs.iter().map(of).max().unwrap_or(0) as f64 / 1e6);
+        let max = |of: fn(&RunResult) -> u64| rounded(self.runs.iter().map(of).max().unwrap_or(0) as f64 / 1e6);
         let notes =
             self.runs.last().map(|run| run.notes.iter().map(|(name, value)| ((*name).to_owned(), value.clone())));
         vec![

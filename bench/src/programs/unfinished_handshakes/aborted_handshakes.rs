@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::connection_counts::Crowd;
+use super::connection_counts::ConnectionCounts;
 
 /// Opens `per_second` connections a second for the time `period`. Each sends some of the bytes of `hello`, from none to all, and leaves.
-pub fn connect(address: &str, hello: &[u8], per_second: u64, period: Duration) -> Result<Crowd> {
+pub fn connect(address: &str, hello: &[u8], per_second: u64, period: Duration) -> Result<ConnectionCounts> {
     let begun = Instant::now();
     let connections = per_second * period.as_secs();
     for n in 0..connections {
@@ -19,5 +19,5 @@ pub fn connect(address: &str, hello: &[u8], per_second: u64, period: Duration) -
         let mut stream = TcpStream::connect(address)?;
         stream.write_all(&hello[..n as usize % (hello.len() + 1)])?;
     }
-    Ok(Crowd { connections, ..Crowd::default() })
+    Ok(ConnectionCounts { connections, ..ConnectionCounts::default() })
 }

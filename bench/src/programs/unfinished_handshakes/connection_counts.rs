@@ -2,7 +2,7 @@
 
 /// The strangers of one measurement, and their effect on the server.
 #[derive(Default)]
-pub struct Crowd {
+pub struct ConnectionCounts {
     /// The number of connections that they opened.
     pub connections: u64,
     /// The longest time in seconds until the server closed one of the connections; `None` if it didn't close all of them.

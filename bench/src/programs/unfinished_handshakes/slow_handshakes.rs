@@ -7,25 +7,25 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::connection_counts::Crowd;
-use crate::servers::measured_server::Target;
+use super::connection_counts::ConnectionCounts;
+use crate::servers::measured_server::MeasuredServer;
 
 const PAUSE: Duration = Duration::from_secs(10);
 /// The time between two looks at all connections.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A connection, the time at which it was opened, and the number of bytes that it has sent.
-struct Stranger {
+struct SlowHandshake {
     stream: TcpStream,
     opened: Instant,
     sent: usize,
 }
 
-impl Stranger {
-    fn connect(address: &str) -> Result<Stranger> {
+impl SlowHandshake {
+    fn connect(address: &str) -> Result<SlowHandshake> {
         let stream = TcpStream::connect(address)?;
         stream.set_nonblocking(true)?;
-        Ok(Stranger { stream, opened: Instant::now(), sent: 0 })
+        Ok(SlowHandshake { stream, opened: Instant::now(), sent: 0 })
     }
 
     /// Sends the next byte if it is due. Returns whether the server has closed the connection.
@@ -43,9 +43,15 @@ impl Stranger {
 }
 
 /// Opens `count` connections and keeps them until the server has closed all, but no longer than `period`.
-pub fn connect(server: &Target, address: &str, hello: &[u8], count: usize, period: Duration) -> Result<Crowd> {
+pub fn connect(
+    server: &MeasuredServer,
+    address: &str,
+    hello: &[u8],
+    count: usize,
+    period: Duration,
+) -> Result<ConnectionCounts> {
     let (begun, before) = (Instant::now(), server.resident_bytes()?);
-    let mut strangers = (0..count).map(|_| Stranger::connect(address)).collect::<Result<Vec<_>>>()?;
+    let mut strangers = (0..count).map(|_| SlowHandshake::connect(address)).collect::<Result<Vec<_>>>()?;
     strangers.retain_mut(|stranger| !stranger.is_closed(hello));
     thread::sleep(LOOK_EVERY);
     let is_complete = strangers.len() == count;
@@ -58,5 +64,5 @@ pub fn connect(server: &Target, address: &str, hello: &[u8], count: usize, perio
         }
     }
     let longest = strangers.is_empty().then_some(longest.as_secs_f64());
-    Ok(Crowd { connections: count as u64, longest, memory })
+    Ok(ConnectionCounts { connections: count as u64, longest, memory })
 }

@@ -1,4 +1,4 @@
-//! One connection of the floor, the minimal server for comparisons: its requests, its responses, and the part of the log file
+//! One connection of the floor: its requests, its responses, and the part of the log file
 //! that is being sent.
 
 use std::io::Read as _;
@@ -15,9 +15,9 @@ use super::requests::{Fetch, Request, parse, put_partition, put_response, put_st
 const INPUT_BYTES: usize = 4 << 20;
 const CORRUPT_MESSAGE: i16 = 2;
 
-/// The state of a client's connection to the floor (the minimal server for comparisons), after all requests were served as far as
+/// The state of a client's connection to the floor, after all requests were served as far as
 /// possible.
-pub enum Progress {
+pub enum ConnectionState {
     /// All responses are sent, and the connection waits for the next request.
     Idle,
     /// All responses are sent, except for that to a Fetch request, for which the log has no records yet.
@@ -28,7 +28,7 @@ pub enum Progress {
     Closed,
 }
 
-/// The connection of one client to the floor, the minimal server for comparisons.
+/// The connection of one client to the floor.
 pub struct Connection {
     stream: TcpStream,
     input: Vec<u8>,
@@ -36,7 +36,7 @@ pub struct Connection {
     filled: usize,
     output: Vec<u8>,
     sent: usize,
-    /// The received record batches that the floor (the minimal server for comparisons) has yet to write to its log file, as
+    /// The received record batches that the floor has yet to write to its log file, as
     /// ranges of bytes in `input`.
     appends: Vec<Range<usize>>,
     fetch: Option<Fetch>,
@@ -69,21 +69,21 @@ impl Connection {
     }
 
     /// Reads from the socket once, appends the batches of all complete produce requests to `log`, and sends the responses.
-    pub fn serve(&mut self, log: &mut Log) -> Result<Progress> {
+    pub fn serve(&mut self, log: &mut Log) -> Result<ConnectionState> {
         if self.read > 0 {
             self.input.copy_within(self.read..self.filled, 0);
             (self.read, self.filled) = (0, self.filled - self.read);
         }
         match self.stream.read(&mut self.input[self.filled..]) {
-            Ok(0) => return Ok(Progress::Closed),
+            Ok(0) => return Ok(ConnectionState::Closed),
             Ok(len) => self.filled += len,
             Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
-            Err(_) => return Ok(Progress::Closed),
+            Err(_) => return Ok(ConnectionState::Closed),
         }
         while let Some(end) = self.frame_end() {
             let start = std::mem::replace(&mut self.read, end) + 4;
             if self.take_frame(log, start..end)?.is_none() {
-                return Ok(Progress::Closed);
+                return Ok(ConnectionState::Closed);
             }
         }
         // The records are written before any client can learn of them.
@@ -93,7 +93,7 @@ impl Connection {
     }
 
     /// Responds to the fetch that waits on this connection, if `log` now has records for it, and sends the response.
-    pub fn resume(&mut self, log: &Log) -> Result<Progress> {
+    pub fn resume(&mut self, log: &Log) -> Result<ConnectionState> {
         self.answer_fetch(log);
         self.flush(log)
     }
@@ -179,13 +179,13 @@ impl Connection {
     }
 
     /// Sends the pending responses and then the batches from the log file, as many bytes as the socket accepts.
-    pub fn flush(&mut self, log: &Log) -> Result<Progress> {
+    pub fn flush(&mut self, log: &Log) -> Result<ConnectionState> {
         while self.sent < self.output.len() {
             let more = if self.file.1 > 0 { SendFlags::MORE } else { SendFlags::empty() };
             match rustix::net::send(&self.stream, &self.output[self.sent..], SendFlags::NOSIGNAL | more) {
                 Ok(len) => self.sent += len,
-                Err(Errno::AGAIN) => return Ok(Progress::Blocked),
-                Err(_) => return Ok(Progress::Closed),
+                Err(Errno::AGAIN) => return Ok(ConnectionState::Blocked),
+                Err(_) => return Ok(ConnectionState::Closed),
             }
         }
         self.output.clear();
@@ -193,12 +193,12 @@ impl Connection {
         while self.file.1 > 0 {
             let mut position = self.file.0;
             match rustix::fs::sendfile(&self.stream, log.file(), Some(&mut position), self.file.1 as usize) {
-                Ok(0) => return Ok(Progress::Closed),
+                Ok(0) => return Ok(ConnectionState::Closed),
                 Ok(len) => self.file = (self.file.0 + len as u64, self.file.1 - len as u64),
-                Err(Errno::AGAIN) => return Ok(Progress::Blocked),
-                Err(_) => return Ok(Progress::Closed),
+                Err(Errno::AGAIN) => return Ok(ConnectionState::Blocked),
+                Err(_) => return Ok(ConnectionState::Closed),
             }
         }
-        Ok(if self.fetch.is_some() { Progress::Waiting } else { Progress::Idle })
+        Ok(if self.fetch.is_some() { ConnectionState::Waiting } else { ConnectionState::Idle })
     }
 }

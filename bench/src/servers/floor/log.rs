@@ -1,4 +1,4 @@
-//! The log of the floor, the minimal server for comparisons: one file of record batches, with an index in memory.
+//! The log of the floor: one file of record batches, with an index in memory.
 
 use std::fs::{File, OpenOptions};
 use std::io::IoSlice;
@@ -18,7 +18,7 @@ const LAST_OFFSET_DELTA: Range<usize> = 23..27;
 /// The size in bytes of a batch's first two fields, base offset and length, which the length does not include.
 const OVERHEAD: usize = 12;
 
-/// The log file of the floor (the minimal server for comparisons), with the offset and position of each batch.
+/// The log file of the floor, with the offset and position of each batch.
 pub struct Log {
     file: File,
     next_offset: i64,
@@ -35,7 +35,7 @@ impl Log {
         Ok(Log { file, next_offset: 0, end: 0, index: Vec::new() })
     }
 
-    /// Removes all records from the log of the floor, the minimal server for comparisons. The next record gets offset 0 again.
+    /// Removes all records from the log of the floor. The next record gets offset 0 again.
     pub fn clear(&mut self) -> Result<()> {
         self.index.clear();
         (self.next_offset, self.end) = (0, 0);

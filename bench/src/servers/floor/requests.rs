@@ -47,7 +47,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A decoded request to the floor, the minimal server for comparisons. The ranges are the positions of the topic's name and of
+/// A decoded request to the floor. The ranges are the positions of the topic's name and of
 /// the records in the frame, in bytes.
 pub enum Request<'a> {
     Produce { acks: i16, topic: Range<usize>, partition: i32, records: Range<usize> },
@@ -58,7 +58,7 @@ pub enum Request<'a> {
     Delete { topic: &'a [u8] },
 }
 
-/// A decoded Fetch request to the floor, the minimal server for comparisons. It is kept after decoding, because it may have to
+/// A decoded Fetch request to the floor. It is kept after decoding, because it may have to
 /// wait for records.
 pub struct Fetch {
     pub correlation_id: i32,

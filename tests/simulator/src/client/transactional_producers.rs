@@ -8,7 +8,7 @@ use host::Rng;
 use metadata::Image;
 use record::{ProducerId, TransactionResult};
 
-use crate::network::packet::Keyed;
+use crate::network::packet::KeyedRecord;
 use crate::topic_settings::is_compacted;
 
 /// The number of keys that change all the time.
@@ -18,11 +18,11 @@ const KEYS: u64 = 40;
 /// The longest duration of a transaction, in milliseconds.
 const TRANSACTION_MS: u64 = 1_200;
 /// The time after which a marker without a response is sent again.
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The open transactions. Each has a producer of its own.
 #[derive(Debug, Default)]
-pub(crate) struct Transactions {
+pub(crate) struct TransactionalProducers {
     open: BTreeMap<ProducerId, Transaction>,
     ended: Vec<(ProducerId, Transaction)>,
     /// The producers whose markers are written once more.
@@ -38,12 +38,12 @@ struct Transaction {
     ends_at: Duration,
 }
 
-impl Transactions {
+impl TransactionalProducers {
     /// Returns the next record for a compacted topic; `None` if there is no such topic.
-    pub(crate) fn next(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(PartitionKey, Keyed)> {
+    pub(crate) fn next(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(PartitionKey, KeyedRecord)> {
         if let Some((producer, due)) = self.open.iter_mut().find(|(_, open)| open.ends_at <= now) {
-            due.ends_at = now + PATIENCE;
-            return Some((due.partition, Keyed::Marker(*producer, due.result)));
+            due.ends_at = now + TIMEOUT;
+            return Some((due.partition, KeyedRecord::Marker(*producer, due.result)));
         }
         let topics: Vec<_> = image.topics().iter().filter(|topic| is_compacted(&topic.name)).collect();
         let topic = topics.get(rng.below(topics.len().max(1) as u64) as usize)?;
@@ -51,7 +51,7 @@ impl Transactions {
         let key = rng.below(if rng.below(2) == 0 { BUSY_KEYS } else { KEYS }) as u8;
         let value = (rng.below(3) > 0).then(|| rng.below(1_000_000));
         let transaction = (self.open.len() < 3 && rng.below(3) == 0).then(|| self.begin(rng, partition, now));
-        Some((partition, Keyed::Value { key, value, transaction }))
+        Some((partition, KeyedRecord::Value { key, value, transaction }))
     }
 
     fn begin(&mut self, rng: &Rng, partition: PartitionKey, now: Duration) -> ProducerId {

@@ -8,15 +8,15 @@ use metadata::{Image, Partition, Topic};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::ReadOptions;
 
-use super::compacted_records::{Consumed, History};
+use super::compacted_records::{ConsumedRecords, RecordHistory};
 use super::violation::Violation;
-use super::watched_replica::Watched;
+use super::watched_replica::WatchedReplica;
 use crate::topic_settings::{MIN_IN_SYNC, is_compacted};
 
 /// The committed records of all partitions: those below the highest high watermark that any leader has had.
 #[derive(Debug, Default)]
-pub(crate) struct Committed {
-    partitions: BTreeMap<PartitionKey, Batches>,
+pub(crate) struct CommittedRecords {
+    partitions: BTreeMap<PartitionKey, CommittedBatches>,
     /// The partitions that more replicas have failed at a time than they can survive. Nothing is promised for them any more.
     pub(crate) given_up: BTreeSet<PartitionKey>,
     /// The partitions that were given up once. A restored disk may bring their lost records back until it has met the leader.
@@ -25,17 +25,17 @@ pub(crate) struct Committed {
 
 /// The committed batches of a partition.
 #[derive(Debug, Default)]
-struct Batches {
+struct CommittedBatches {
     /// The checksum of each batch, with its header, by base offset.
     sums: BTreeMap<Offset, u32>,
     /// The records of a compacted partition, whose batches change. Such a partition has no checksums here.
-    history: Option<History>,
+    history: Option<RecordHistory>,
     end: Offset,
     /// The leader epoch in which the last of them were committed.
     epoch: LeaderEpoch,
 }
 
-impl Committed {
+impl CommittedRecords {
     /// Compares what has changed on a node with the committed records. Returns the partitions with newly committed records.
     ///
     /// * Log matching: all replicas have the same batches below their high watermarks.
@@ -44,7 +44,7 @@ impl Committed {
     pub(crate) fn check(
         &mut self,
         node: BrokerId,
-        replicas: &mut BTreeMap<PartitionKey, Watched>,
+        replicas: &mut BTreeMap<PartitionKey, WatchedReplica>,
     ) -> Result<Vec<PartitionKey>, Violation> {
         let mut grown = Vec::new();
         for (key, watched) in replicas {
@@ -61,7 +61,7 @@ impl Committed {
                 // A follower that has missed a compaction copies its log anew. Only replicas that nobody relies on may do so.
                 watched.compared = watched.compared.min(high_watermark);
             }
-            let batches = self.partitions.entry(*key).or_insert_with(|| Batches::of(&watched.topic));
+            let batches = self.partitions.entry(*key).or_insert_with(|| CommittedBatches::of(&watched.topic));
             let before = batches.end;
             if leads_in.is_none() && watched.is_damaged(high_watermark) {
                 // A follower removes the damage as soon as there is a leader from which it can copy the records again.
@@ -82,7 +82,7 @@ impl Committed {
 
     /// Promises the records of a partition again that was given up. Those of its `leader` are the committed ones from now on.
     pub(crate) fn adopt(&mut self, key: PartitionKey, topic: &str, leader: &Replica) -> Result<(), String> {
-        let (mut batches, end) = (Batches::of(topic), leader.high_watermark().offset);
+        let (mut batches, end) = (CommittedBatches::of(topic), leader.high_watermark().offset);
         batches.compare(leader, Offset(0), end)?;
         (batches.end, batches.epoch) = (end, leader.leader_epoch());
         self.partitions.insert(key, batches);
@@ -99,7 +99,7 @@ impl Committed {
             return Err(format!("the high watermark is {end}, not {}", batches.end));
         }
         match &batches.history {
-            Some(history) => Consumed::of(replica)?.difference(&history.consumed(end)).map_or(Ok(()), Err),
+            Some(history) => ConsumedRecords::of(replica)?.difference(&history.consumed(end)).map_or(Ok(()), Err),
             None => batches.compare(replica, Offset(0), end),
         }
     }
@@ -111,8 +111,8 @@ impl Committed {
 }
 
 fn check_replica(
-    batches: &mut Batches,
-    of: &Watched,
+    batches: &mut CommittedBatches,
+    of: &WatchedReplica,
     high_watermark: Offset,
     leads_in: Option<LeaderEpoch>,
 ) -> Result<(), String> {
@@ -137,9 +137,9 @@ fn check_replica(
     Ok(())
 }
 
-impl Batches {
-    fn of(topic: &str) -> Batches {
-        Batches { history: is_compacted(topic).then(History::default), ..Batches::default() }
+impl CommittedBatches {
+    fn of(topic: &str) -> CommittedBatches {
+        CommittedBatches { history: is_compacted(topic).then(RecordHistory::default), ..CommittedBatches::default() }
     }
 
     /// Compares the batches between two offsets of a replica with the committed ones, and adds those that are new.

@@ -6,11 +6,11 @@ use broker::simulated::Partition as Replica;
 use record::{Batch, Limits, Offset, ProducerId, TransactionMarker, TransactionResult};
 use storage::ReadOptions;
 
-use crate::network::packet::Keyed;
+use crate::network::packet::KeyedRecord;
 
 /// The result of reading a partition from its start with `isolation.level=read_committed`.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Consumed {
+pub(crate) struct ConsumedRecords {
     last_stable: Offset,
     values: BTreeMap<u8, u64>,
     /// The keys that have a later record behind the last stable offset. A replica that restarts with a marker which is not
@@ -21,9 +21,9 @@ pub(crate) struct Consumed {
 
 /// All committed records of a partition, also those that compactions have removed.
 #[derive(Debug, Default)]
-pub(crate) struct History(BTreeMap<Offset, Keyed>);
+pub(crate) struct RecordHistory(BTreeMap<Offset, KeyedRecord>);
 
-impl History {
+impl RecordHistory {
     /// Compares the records between two offsets of a replica with the committed ones, which end at `end`. Adds those that are new.
     pub(crate) fn compare(&mut self, replica: &Replica, from: Offset, to: Offset, end: Offset) -> Result<(), String> {
         read(replica, from, to, |batch, _| {
@@ -39,36 +39,39 @@ impl History {
     }
 
     /// Returns what a consumer must get from a replica whose high watermark is `end`.
-    pub(crate) fn consumed(&self, end: Offset) -> Consumed {
+    pub(crate) fn consumed(&self, end: Offset) -> ConsumedRecords {
         // Each producer has a single transaction.
         let (mut results, mut last_stable, mut counted) = (BTreeMap::new(), end, Vec::new());
         for (offset, record) in self.0.range(..end).rev() {
             match *record {
-                Keyed::Marker(producer, result) => drop(results.insert(producer, result)),
-                Keyed::Value { key, value, transaction } => match transaction.map(|producer| results.get(&producer)) {
-                    None | Some(Some(TransactionResult::Commit)) => counted.push((*offset, key, value)),
-                    Some(Some(TransactionResult::Abort)) => {}
-                    Some(None) => last_stable = *offset,
-                },
+                KeyedRecord::Marker(producer, result) => drop(results.insert(producer, result)),
+                KeyedRecord::Value { key, value, transaction } => {
+                    match transaction.map(|producer| results.get(&producer)) {
+                        None | Some(Some(TransactionResult::Commit)) => counted.push((*offset, key, value)),
+                        Some(Some(TransactionResult::Abort)) => {}
+                        Some(None) => last_stable = *offset,
+                    }
+                }
             }
         }
         let superseded = counted.iter().filter(|(offset, ..)| *offset >= last_stable).map(|(_, key, _)| *key).collect();
-        let mut consumed = Consumed { last_stable, values: BTreeMap::new(), superseded };
+        let mut consumed = ConsumedRecords { last_stable, values: BTreeMap::new(), superseded };
         let stable = counted.into_iter().rev().filter(|(offset, ..)| *offset < last_stable);
         stable.for_each(|(_, key, value)| consumed.apply(key, value));
         consumed
     }
 }
 
-impl Consumed {
+impl ConsumedRecords {
     /// Reads a replica as a consumer does: up to the last stable offset, and without the transactions that the broker calls aborted.
-    pub(crate) fn of(replica: &Replica) -> Result<Consumed, String> {
+    pub(crate) fn of(replica: &Replica) -> Result<ConsumedRecords, String> {
         let last_stable = replica.last_stable().offset;
-        let (mut consumed, mut aborted) = (Consumed { last_stable, ..Consumed::default() }, BTreeSet::new());
+        let (mut consumed, mut aborted) =
+            (ConsumedRecords { last_stable, ..ConsumedRecords::default() }, BTreeSet::new());
         read(replica, replica.log_start_offset(), last_stable, |batch, listed| {
             aborted.extend(listed.iter().copied());
             for (_, record) in records(batch) {
-                if let Keyed::Value { key, value, transaction } = record
+                if let KeyedRecord::Value { key, value, transaction } = record
                     && !transaction.is_some_and(|producer| aborted.contains(&producer))
                 {
                     consumed.apply(key, value);
@@ -87,7 +90,7 @@ impl Consumed {
     }
 
     /// Returns the first difference from what a consumer must get, in words; `None` if there is none.
-    pub(crate) fn difference(&self, right: &Consumed) -> Option<String> {
+    pub(crate) fn difference(&self, right: &ConsumedRecords) -> Option<String> {
         if self.last_stable != right.last_stable {
             return Some(format!("the last stable offset is {}, not {}", self.last_stable, right.last_stable));
         }
@@ -125,17 +128,18 @@ fn read(
     Ok(())
 }
 
-fn records(batch: &Batch<'_>) -> Vec<(Offset, Keyed)> {
+fn records(batch: &Batch<'_>) -> Vec<(Offset, KeyedRecord)> {
     let header = batch.header();
     if header.attributes.is_control() {
-        let marker = TransactionMarker::read(batch).map(|marker| Keyed::Marker(header.producer_id, marker.result));
+        let marker =
+            TransactionMarker::read(batch).map(|marker| KeyedRecord::Marker(header.producer_id, marker.result));
         return marker.map(|marker| (header.base_offset, marker)).into_iter().collect();
     }
     let (transaction, mut scratch) = (header.attributes.is_transactional().then_some(header.producer_id), Vec::new());
     let records = batch.records(&Limits::default(), &mut scratch).expect("the simulator writes valid batches");
     let keyed = |record: record::Record<'_>| {
         let value = record.value.and_then(|value| value.try_into().ok()).map(u64::from_be_bytes);
-        Some((record.offset, Keyed::Value { key: *record.key?.first()?, value, transaction }))
+        Some((record.offset, KeyedRecord::Value { key: *record.key?.first()?, value, transaction }))
     };
     records.flatten().filter_map(keyed).collect()
 }

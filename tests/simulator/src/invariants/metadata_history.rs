@@ -8,13 +8,13 @@ use metadata::Image;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
 
 use super::violation::Violation;
-use crate::network::packet::Node;
+use crate::network::packet::MachineId;
 
 /// The committed metadata and the active controllers, as far as any node has shown them.
 #[derive(Debug, Default)]
-pub(crate) struct Truth {
+pub(crate) struct MetadataHistory {
     /// The active controller of each epoch.
-    active: BTreeMap<LeaderEpoch, Node>,
+    active: BTreeMap<LeaderEpoch, MachineId>,
     /// The number of epochs with an active controller before the latest recovery of the quorum.
     forgotten_epochs: u64,
     /// The images that nodes had, by their end.
@@ -23,7 +23,7 @@ pub(crate) struct Truth {
     batches: BTreeMap<Offset, u32>,
 }
 
-impl Truth {
+impl MetadataHistory {
     /// Returns the newest cluster metadata that any node has applied.
     pub(crate) fn newest(&self) -> Option<&Arc<Image>> {
         self.images.last_key_value().map(|(_, image)| image)
@@ -43,7 +43,7 @@ impl Truth {
     }
 
     /// Checks that an epoch has one active controller.
-    pub(crate) fn check_active(&mut self, node: Node, controller: &Controller) -> Result<(), Violation> {
+    pub(crate) fn check_active(&mut self, node: MachineId, controller: &Controller) -> Result<(), Violation> {
         if !controller.is_active() {
             return Ok(());
         }
@@ -57,7 +57,7 @@ impl Truth {
     }
 
     /// Checks that nodes with the same part of the log have the same metadata.
-    pub(crate) fn check_image(&mut self, node: Node, image: &Arc<Image>) -> Result<(), Violation> {
+    pub(crate) fn check_image(&mut self, node: MachineId, image: &Arc<Image>) -> Result<(), Violation> {
         let end = image.end().offset;
         if end == Offset(0) {
             // A new member doesn't even know the cluster id yet.
@@ -72,7 +72,12 @@ impl Truth {
     }
 
     /// Checks that all readable logs have the same batches. Returns the end of what was checked.
-    pub(crate) fn check_log(&mut self, node: Node, controller: &Controller, from: Offset) -> Result<Offset, Violation> {
+    pub(crate) fn check_log(
+        &mut self,
+        node: MachineId,
+        controller: &Controller,
+        from: Offset,
+    ) -> Result<Offset, Violation> {
         let log = controller.log();
         let mut next = from.max(log.start());
         while let Some(slice) = log.read(next, 1 << 20) {

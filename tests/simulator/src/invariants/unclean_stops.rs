@@ -13,7 +13,7 @@ use crate::topic_settings::is_durable;
 
 /// The records that the end of a process takes with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Loss {
+pub(crate) enum RecordLoss {
     /// No records: the machine keeps running.
     Nothing,
     /// The records that no sync has covered.
@@ -24,17 +24,17 @@ pub(crate) enum Loss {
 
 /// The processes that have ended without a proper stop, for each partition. The value is `true` if records may be lost.
 #[derive(Debug, Default)]
-pub(crate) struct Stops(BTreeMap<PartitionKey, BTreeMap<BrokerId, bool>>);
+pub(crate) struct UncleanStops(BTreeMap<PartitionKey, BTreeMap<BrokerId, bool>>);
 
-impl Loss {
+impl RecordLoss {
     fn hits(self, topic: &Topic) -> bool {
-        self == Loss::Any || (self == Loss::Unsynced && !is_durable(&topic.name))
+        self == RecordLoss::Any || (self == RecordLoss::Unsynced && !is_durable(&topic.name))
     }
 }
 
-impl Stops {
+impl UncleanStops {
     /// Returns whether all partitions survive the sudden end of the broker `id`.
-    pub(crate) fn are_survived(&self, image: &Image, id: BrokerId, loss: Loss) -> bool {
+    pub(crate) fn are_survived(&self, image: &Image, id: BrokerId, loss: RecordLoss) -> bool {
         replicas_on(image, id).all(|(key, topic)| self.is_survived(image, &key, id, loss.hits(topic)))
     }
 
@@ -47,7 +47,7 @@ impl Stops {
     }
 
     /// Notes the sudden end of the broker `id`. Returns the partitions that may not survive it.
-    pub(crate) fn note(&mut self, image: &Image, id: BrokerId, loss: Loss) -> Vec<PartitionKey> {
+    pub(crate) fn note(&mut self, image: &Image, id: BrokerId, loss: RecordLoss) -> Vec<PartitionKey> {
         let mut lost = Vec::new();
         for (key, topic) in replicas_on(image, id) {
             if !self.is_survived(image, &key, id, loss.hits(topic)) {

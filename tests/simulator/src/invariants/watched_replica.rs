@@ -7,7 +7,7 @@ use record::{LeaderEpoch, Offset};
 use storage::{ReadError, ReadOptions};
 
 /// An open partition, with what the simulation has seen of it.
-pub(crate) struct Watched {
+pub(crate) struct WatchedReplica {
     pub(crate) topic: Arc<str>,
     pub(crate) partition: Arc<Partition>,
     /// The offset below which the records are known to be the committed ones.
@@ -16,7 +16,7 @@ pub(crate) struct Watched {
     pub(crate) led_in: Option<LeaderEpoch>,
 }
 
-impl Watched {
+impl WatchedReplica {
     /// Returns whether a power failure has damaged batches below `end` that were not compared yet.
     pub(crate) fn is_damaged(&self, end: Offset) -> bool {
         let (reader, mut next) = (self.partition.reader(), self.compared);

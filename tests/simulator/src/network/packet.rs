@@ -11,10 +11,10 @@ use record::{Offset, ProducerId, TransactionResult, Uuid};
 use wire::messages::fetch::FetchRequest;
 
 /// The number of a machine, which is also the port of its address. The client has number 0.
-pub(crate) type Node = i32;
+pub(crate) type MachineId = i32;
 
 /// The number of the client.
-pub(crate) const CLIENT: Node = 0;
+pub(crate) const CLIENT: MachineId = 0;
 
 /// One message on the network.
 #[derive(Clone, Debug)]
@@ -62,7 +62,7 @@ pub(crate) enum Request {
     /// A fetch of a follower.
     Replicate(FetchRequest<'static>),
     /// The question for the state of a node. A running node sends its greeting with it.
-    State(Option<Greeting>),
+    State(Option<RosterGreeting>),
     Probe,
     Join(JoinRequest),
 }
@@ -79,12 +79,12 @@ pub(crate) struct NewRecord {
 pub(crate) enum RecordContent {
     /// A value without a key.
     Plain(u64),
-    Keyed(Keyed),
+    Keyed(KeyedRecord),
 }
 
 /// A record of a compacted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Keyed {
+pub(crate) enum KeyedRecord {
     /// The new value of a key, or its tombstone. `transaction` is the producer whose transaction has the record.
     Value { key: u8, value: Option<u64>, transaction: Option<ProducerId> },
     /// The end of a producer's transaction.
@@ -94,31 +94,31 @@ pub(crate) enum Keyed {
 /// The response of a node.
 #[derive(Clone, Debug)]
 pub(crate) enum Response {
-    Fetch(Fetched),
+    Fetch(MetadataFetchResponse),
     Controller(Result<controller::Answer, Refused>),
     /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
     Replicate(LeaderAnswer),
     /// The state of a node, with its greeting if it has a cluster.
-    State(NodeState, Option<Greeting>),
+    State(NodeState, Option<RosterGreeting>),
     /// The answer to a probe: `true` from a process, `false` if the machine refuses the connection.
     Probe(bool),
-    Join(JoinAnswer),
+    Join(JoinResponse),
     /// The answer of a machine on which no process listens.
     Refused,
 }
 
 /// The knowledge of a running node about the members of its cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct Greeting {
+pub(crate) struct RosterGreeting {
     pub(crate) cluster: Uuid,
     pub(crate) roster: Box<Roster>,
 }
 
 /// The answer to a node that asks to join a cluster.
 #[derive(Clone, Debug)]
-pub(crate) enum JoinAnswer {
+pub(crate) enum JoinResponse {
     Taken(Membership),
     /// The node may ask again. The text is the reason.
     Later(String),
@@ -128,22 +128,22 @@ pub(crate) enum JoinAnswer {
 
 /// The response to a fetch of the metadata log, with bytes of its own.
 #[derive(Clone, Debug)]
-pub(crate) struct Fetched {
+pub(crate) struct MetadataFetchResponse {
     pub(crate) error_code: i16,
     pub(crate) leader: Leader,
-    pub(crate) content: Content,
+    pub(crate) content: MetadataLogPart,
 }
 
 /// The part of the metadata log in a response.
 #[derive(Clone, Debug)]
-pub(crate) enum Content {
+pub(crate) enum MetadataLogPart {
     Records { high_watermark: Offset, records: Vec<u8> },
     Diverging(LogEnd),
     Checkpoint(LogEnd),
     Part { id: LogEnd, size: u64, position: u64, bytes: Vec<u8> },
 }
 
-impl Fetched {
+impl MetadataFetchResponse {
     /// Returns the response in the type of the observer.
     pub(crate) fn answer(&self) -> Answer<'_> {
         let (error_code, leader) = (self.error_code, self.leader.clone());
@@ -156,12 +156,12 @@ impl Fetched {
             records: &[],
         };
         match &self.content {
-            Content::Records { high_watermark, records } => {
+            MetadataLogPart::Records { high_watermark, records } => {
                 (fetched.high_watermark, fetched.records) = (*high_watermark, records);
             }
-            Content::Diverging(end) => fetched.diverging_epoch = Some(*end),
-            Content::Checkpoint(id) => fetched.snapshot_id = Some(*id),
-            Content::Part { id, size, position, bytes } => {
+            MetadataLogPart::Diverging(end) => fetched.diverging_epoch = Some(*end),
+            MetadataLogPart::Checkpoint(id) => fetched.snapshot_id = Some(*id),
+            MetadataLogPart::Part { id, size, position, bytes } => {
                 let (id, size, position) = (*id, *size, *position);
                 return Answer::Snapshot(SnapshotAnswer { error_code, leader, id, size, position, bytes });
             }
@@ -171,14 +171,14 @@ impl Fetched {
 }
 
 /// Returns the address of a node.
-pub(crate) fn address(node: Node) -> Address {
+pub(crate) fn address(node: MachineId) -> Address {
     Address { host: Arc::from("node"), port: port(node) }
 }
 
 /// Returns the port of a node.
-pub(crate) fn port(node: Node) -> u16 {
+pub(crate) fn port(node: MachineId) -> u16 {
     u16::try_from(node).expect("nodes have small numbers")
 }
 
 /// The messages that a node sends, each with its receiver.
-pub(crate) type Outbox = Vec<(Node, Packet)>;
+pub(crate) type Outbox = Vec<(MachineId, Packet)>;

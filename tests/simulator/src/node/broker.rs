@@ -1,4 +1,4 @@
-//! The broker of a node: its life, its metadata and its logs.
+//! The broker of a node: its lifecycle, its metadata and its logs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,49 +11,49 @@ use observer::{Action, End, Life, LifeAnswer, Registration, Timing};
 use record::BrokerId;
 use wire::messages::fetch::FetchRequest;
 
-use super::hosted_logs::Hosting;
-use super::process_exit::Exit;
-use super::replication::Replicating;
-use super::request_ids::Calls;
-use crate::invariants::metadata_history::Truth;
-use crate::network::packet::{NewRecord, Node, Outbox, Packet, Request};
+use super::hosted_logs::HostedLogs;
+use super::process_exit::ProcessExit;
+use super::replication::Replication;
+use super::request_ids::RequestIds;
+use crate::invariants::metadata_history::MetadataHistory;
+use crate::network::packet::{MachineId, NewRecord, Outbox, Packet, Request};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 /// The time after which a request without a response counts as lost.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// The time between two reports of the log directories of replicas, and of the logs of partitions without a leader.
 const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 
-/// A simulated broker: its registration, its copy of the metadata and its place in time.
-pub(crate) struct Broker {
+/// A simulated broker: its registration, its lifecycle, its copy of the metadata and its logs.
+pub(crate) struct SimBroker {
     registration: RegisterBroker,
-    pub(crate) life: Life,
+    pub(crate) lifecycle: Life,
     pub(crate) image: Arc<Image>,
-    pub(crate) hosting: Hosting,
-    replicating: Replicating,
+    pub(crate) logs: HostedLogs,
+    replication: Replication,
     /// `true` if the logs don't follow `image` yet.
     is_behind: bool,
-    call: Option<Call>,
+    call: Option<LifecycleRequest>,
     reports_at: Duration,
 }
 
-/// The request of the broker's life that is in flight.
+/// The request of the broker's lifecycle that is in flight.
 #[derive(Clone, Copy, Debug)]
-struct Call {
+struct LifecycleRequest {
     id: u64,
     sent_at: Duration,
     /// The epoch in a heartbeat; `None` for a registration.
     epoch: Option<i64>,
 }
 
-impl Broker {
-    pub(crate) fn new(registration: RegisterBroker, timing: Timing, hosting: Hosting, now: Duration) -> Broker {
-        let continued_epoch = hosting.replicas.continued_epoch();
+impl SimBroker {
+    pub(crate) fn new(registration: RegisterBroker, timing: Timing, logs: HostedLogs, now: Duration) -> SimBroker {
+        let continued_epoch = logs.replicas.continued_epoch();
         let registration = RegisterBroker { continued_epoch, ..registration };
-        let life = Life::new(registration.id, registration.incarnation, hosting.previous_epoch(), timing, now);
-        let (image, replicating) = (Arc::new(Image::new(registration.cluster_id)), Replicating::default());
-        Broker { registration, life, image, hosting, replicating, is_behind: false, call: None, reports_at: now }
+        let lifecycle = Life::new(registration.id, registration.incarnation, logs.previous_epoch(), timing, now);
+        let (image, replication) = (Arc::new(Image::new(registration.cluster_id)), Replication::default());
+        SimBroker { registration, lifecycle, image, logs, replication, is_behind: false, call: None, reports_at: now }
     }
 
     pub(crate) fn id(&self) -> BrokerId {
@@ -62,7 +62,7 @@ impl Broker {
 
     /// Takes the newest cluster metadata.
     pub(crate) fn apply(&mut self, image: Arc<Image>) {
-        self.life.applied(&image);
+        self.lifecycle.applied(&image);
         self.image = image;
         self.is_behind = true;
     }
@@ -71,31 +71,33 @@ impl Broker {
     pub(crate) fn work(
         &mut self,
         now: Duration,
-        active: Option<Node>,
-        calls: &mut Calls,
-        truth: &Truth,
+        active: Option<MachineId>,
+        request_ids: &mut RequestIds,
+        history: &MetadataHistory,
         out: &mut Outbox,
-    ) -> Result<(), Exit> {
-        let may_judge =
-            self.life.registration_applied() || protocol_rules::is_broken(Rule::LogsAreJudgedAfterTheOwnRegistration);
-        if self.is_behind && may_judge {
-            self.hosting.follow(&self.image, truth)?;
-            self.life.logs_opened();
+    ) -> Result<(), ProcessExit> {
+        // Older metadata may lack partitions of this broker, whose logs would be set aside as strays.
+        let may_open_logs = self.lifecycle.registration_applied()
+            || protocol_rules::is_broken(ProtocolRule::LogsAreJudgedAfterTheOwnRegistration);
+        if self.is_behind && may_open_logs {
+            self.logs.follow(&self.image, history)?;
+            self.lifecycle.logs_opened();
             self.is_behind = false;
         }
-        if let Some(active) = active.filter(|_| may_judge && now >= self.reports_at) {
+        if let Some(active) = active.filter(|_| may_open_logs && now >= self.reports_at) {
             self.reports_at = now + REPORT_INTERVAL;
             let reports = self.directory_report().into_iter().chain(self.log_report());
+            // Request 0 matches no response: the reports are repeated until the metadata show their effect.
             out.extend(reports.map(|report| (active, Packet::Request(0, Request::Controller(report)))));
         }
-        if self.call.is_some_and(|call| now >= call.sent_at + PATIENCE) {
+        if self.call.is_some_and(|call| now >= call.sent_at + TIMEOUT) {
             self.call = None;
-            self.life.received(LifeAnswer::Nothing, now);
+            self.lifecycle.received(LifeAnswer::Nothing, now);
         }
-        let (request, epoch) = match self.life.next(now) {
+        let (request, epoch) = match self.lifecycle.next(now) {
             Action::Wait(_) => return Ok(()),
-            Action::End(End::Stopped { .. }) => return Err(Exit::Stopped),
-            Action::End(End::Refused(refusal)) => return Err(Exit::Refused(refusal.to_string())),
+            Action::End(End::Stopped { .. }) => return Err(ProcessExit::Stopped),
+            Action::End(End::Refused(refusal)) => return Err(ProcessExit::Refused(refusal.to_string())),
             Action::Register(registration) => (self.registration(registration), None),
             Action::Heartbeat(heartbeat) => {
                 let epoch = heartbeat.epoch;
@@ -111,18 +113,18 @@ impl Broker {
         };
         match active {
             Some(node) => {
-                let id = calls.next();
-                self.call = Some(Call { id, sent_at: now, epoch });
+                let id = request_ids.next();
+                self.call = Some(LifecycleRequest { id, sent_at: now, epoch });
                 out.push((node, Packet::Request(id, Request::Controller(request))));
             }
-            None => self.life.received(LifeAnswer::Nothing, now),
+            None => self.lifecycle.received(LifeAnswer::Nothing, now),
         }
         Ok(())
     }
 
-    /// Passes the response to a request of this broker to its life.
+    /// Passes the response to a request of this broker to its lifecycle.
     pub(crate) fn receive(&mut self, id: u64, response: &Result<Answer, Refused>, now: Duration) {
-        if self.replicating.altered(&mut self.hosting, id, response) {
+        if self.replication.altered(&mut self.logs, id, response) {
             return;
         }
         let Some(call) = self.call.take_if(|call| call.id == id) else { return };
@@ -146,27 +148,32 @@ impl Broker {
                 }
             }
         };
-        self.life.received(answer, now);
+        self.lifecycle.received(answer, now);
     }
 
     /// Does what is due for the replicas of partitions.
-    pub(crate) fn replicate(&mut self, active: Option<Node>, calls: &mut Calls, out: &mut Outbox) -> Result<(), Exit> {
-        self.replicating.work(&mut self.hosting, active, calls, out)
+    pub(crate) fn replicate(
+        &mut self,
+        active: Option<MachineId>,
+        request_ids: &mut RequestIds,
+        out: &mut Outbox,
+    ) -> Result<(), ProcessExit> {
+        self.replication.work(&mut self.logs, active, request_ids, out)
     }
 
     /// Takes a record of a client.
-    pub(crate) fn append(&mut self, call: (Node, u64), record: NewRecord, out: &mut Outbox) {
-        self.replicating.append(&self.hosting, call, record, out);
+    pub(crate) fn append(&mut self, call: (MachineId, u64), record: NewRecord, out: &mut Outbox) {
+        self.replication.append(&self.logs, call, record, out);
     }
 
     /// Takes the fetch of a follower.
-    pub(crate) fn serve(&mut self, call: (Node, u64), request: &FetchRequest<'_>, out: &mut Outbox) {
-        self.replicating.serve(&mut self.hosting, call, request, out);
+    pub(crate) fn serve(&mut self, call: (MachineId, u64), request: &FetchRequest<'_>, out: &mut Outbox) {
+        self.replication.serve(&mut self.logs, call, request, out);
     }
 
     /// Takes the response of a leader to the fetch with the number `id`.
     pub(crate) fn fetched(&mut self, id: u64, answer: &LeaderAnswer) {
-        self.replicating.fetched(&mut self.hosting, id, answer);
+        self.replication.fetched(&mut self.logs, id, answer);
     }
 
     /// Returns the report of the replicas for which the metadata name a directory that the broker no longer has (KIP-858).
@@ -178,24 +185,25 @@ impl Broker {
             let moved = topic.partitions().filter(|(_, of)| of.directory(broker).is_some_and(is_elsewhere));
             assignments.extend(moved.map(|(index, _)| DirAssignment { topic_id: topic.id, index, directory }));
         }
-        let broker_epoch = self.life.epoch().filter(|_| !assignments.is_empty())?;
+        let broker_epoch = self.lifecycle.epoch().filter(|_| !assignments.is_empty())?;
         let report = AssignReplicasToDirs { broker, broker_epoch, assignments };
         Some(controller::Request::Change(Intent::AssignReplicasToDirs(report)))
     }
 
     /// Returns the description of the broker's logs of partitions without a leader, by which the controller elects one.
     fn log_report(&self) -> Option<controller::Request> {
-        let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.hosting.replicas.leaderless_logs())?;
+        let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.logs.replicas.leaderless_logs())?;
         let report = RecoverPartitions { logs, starting: Vec::new() };
         (!report.logs.is_empty()).then_some(controller::Request::Change(Intent::RecoverPartitions(report)))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {
         let known = self.image.broker(self.id()).map(|broker| broker.epoch);
-        let previous_epoch = match known.filter(|_| protocol_rules::is_broken(Rule::CrashedReplicasAreNotEligible)) {
-            Some(epoch) => epoch,
-            None => registration.previous_epoch,
-        };
+        let previous_epoch =
+            match known.filter(|_| protocol_rules::is_broken(ProtocolRule::CrashedReplicasAreNotEligible)) {
+                Some(epoch) => epoch,
+                None => registration.previous_epoch,
+            };
         let registration = RegisterBroker { previous_epoch, previous_is_gone: false, ..self.registration.clone() };
         controller::Request::Change(Intent::RegisterBroker(registration))
     }
@@ -211,7 +219,7 @@ const BROKER_ID_NOT_REGISTERED: i16 = 102;
 fn error_code(refused: &Refused) -> i16 {
     match refused {
         Refused::NotController => NOT_CONTROLLER,
-        Refused::Refusal(_) if protocol_rules::is_broken(Rule::ForgottenBrokersRegisterAgain) => NOT_CONTROLLER,
+        Refused::Refusal(_) if protocol_rules::is_broken(ProtocolRule::ForgottenBrokersRegisterAgain) => NOT_CONTROLLER,
         Refused::Refusal(Refusal::StaleBrokerEpoch { .. } | Refusal::EpochOfUnknownBroker(_)) => STALE_BROKER_EPOCH,
         Refused::Refusal(Refusal::BrokerIdNotRegistered(_)) => BROKER_ID_NOT_REGISTERED,
         Refused::Refusal(Refusal::DuplicateBrokerRegistration(_)) => DUPLICATE_BROKER_REGISTRATION,

@@ -1,4 +1,4 @@
-//! A process that looks for its cluster. It asks the questions of `start/beginning.rs` and `start/rejoining.rs` over the simulated
+//! A process that looks for its cluster. It asks the questions of a starting node over the simulated
 //! network, and leaves all decisions to the real code.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,28 +8,28 @@ use broker::simulated::{Membership, NO_ANSWER, NodeState, Place, StartingNode, S
 use quorum::Roster;
 use record::Uuid;
 
-use super::process_exit::Exit;
-use super::request_ids::Calls;
-use crate::network::packet::{JoinAnswer, Node, Outbox, Packet, Request, Response, port};
+use super::process_exit::ProcessExit;
+use super::request_ids::RequestIds;
+use crate::network::packet::{JoinResponse, MachineId, Outbox, Packet, Request, Response, port};
 
 /// The longest time that a node without a cluster waits for each answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest time that a node with a cluster waits for each answer.
-const PATIENCE_OF_MEMBER: Duration = Duration::from_millis(300);
+const MEMBER_TIMEOUT: Duration = Duration::from_millis(300);
 /// The pause before a node asks again.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// A process that has no cluster yet.
-pub(crate) struct Starter {
-    address: Node,
+pub(crate) struct ClusterDiscovery {
+    address: MachineId,
     pub(crate) node: StartingNode,
-    stage: Stage,
-    calls: Calls,
+    stage: DiscoveryStage,
+    request_ids: RequestIds,
     started_at: Duration,
     /// The requests without a response, each with its receiver.
-    open: BTreeMap<u64, Node>,
+    open: BTreeMap<u64, MachineId>,
     /// The addresses that were asked in this round, and the rosters of those that belong to the node's cluster.
-    asked: BTreeSet<Node>,
+    asked: BTreeSet<MachineId>,
     rosters: Vec<(u16, Roster)>,
     /// The end of the wait for responses, or of the pause.
     until: Duration,
@@ -40,7 +40,7 @@ pub(crate) struct Starter {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Stage {
+enum DiscoveryStage {
     Pausing,
     /// The node asks other nodes for their states.
     Asking,
@@ -50,13 +50,13 @@ enum Stage {
     Done(Option<Membership>),
 }
 
-impl Starter {
-    pub(crate) fn new(address: Node, node: StartingNode, boot: u64, now: Duration) -> Starter {
-        Starter {
+impl ClusterDiscovery {
+    pub(crate) fn new(address: MachineId, node: StartingNode, boot: u64, now: Duration) -> ClusterDiscovery {
+        ClusterDiscovery {
             address,
             node,
-            stage: Stage::Pausing,
-            calls: Calls::of_starter(boot),
+            stage: DiscoveryStage::Pausing,
+            request_ids: RequestIds::of_discovery(boot),
             started_at: now,
             open: BTreeMap::new(),
             asked: BTreeSet::new(),
@@ -70,13 +70,13 @@ impl Starter {
     /// Returns the place of the node once it has one: its membership, or `None` for a founder.
     pub(crate) fn place(&self) -> Option<Option<Membership>> {
         match self.stage {
-            Stage::Done(membership) => Some(membership),
+            DiscoveryStage::Done(membership) => Some(membership),
             _ => None,
         }
     }
 
     /// Takes a message from the network. Only a node with an empty directory answers others.
-    pub(crate) fn receive(&mut self, from: Node, packet: Packet, out: &mut Outbox) -> Result<(), Exit> {
+    pub(crate) fn receive(&mut self, from: MachineId, packet: Packet, out: &mut Outbox) -> Result<(), ProcessExit> {
         match packet {
             Packet::Request(id, Request::State(_)) if self.node.cluster().is_none() => {
                 out.push((from, Packet::Response(id, Response::State(self.node.state(self.founder), None))));
@@ -87,62 +87,66 @@ impl Starter {
         Ok(())
     }
 
-    fn answered(&mut self, from: Node, response: Response, out: &mut Outbox) -> Result<(), Exit> {
+    fn answered(&mut self, from: MachineId, response: Response, out: &mut Outbox) -> Result<(), ProcessExit> {
         match (self.stage, response) {
-            (Stage::Asking, Response::State(state, greeting)) => {
+            (DiscoveryStage::Asking, Response::State(state, greeting)) => {
                 self.node.note(port(from), state);
                 if let Some(theirs) = greeting.filter(|theirs| Some(theirs.cluster) == self.node.cluster()) {
                     self.ask(self.node.told_by(&theirs.roster), &Request::State(None), out);
                     self.rosters.push((port(from), *theirs.roster));
                 }
             }
-            (Stage::Asking, _) => self.node.note(port(from), NodeState::Unreachable("nobody listens there".to_owned())),
-            (Stage::Joining, Response::Join(JoinAnswer::Taken(own))) => {
-                self.node.taken()?;
-                self.stage = Stage::Done(Some(own));
+            (DiscoveryStage::Asking, _) => {
+                self.node.note(port(from), NodeState::Unreachable("nobody listens there".to_owned()))
             }
-            (Stage::Joining, Response::Join(JoinAnswer::Later(reason))) => self.reason = reason,
-            (Stage::Joining, Response::Join(JoinAnswer::Never(reason))) => return Err(Exit::Refused(reason)),
+            (DiscoveryStage::Joining, Response::Join(JoinResponse::Taken(own))) => {
+                self.node.taken()?;
+                self.stage = DiscoveryStage::Done(Some(own));
+            }
+            (DiscoveryStage::Joining, Response::Join(JoinResponse::Later(reason))) => self.reason = reason,
+            (DiscoveryStage::Joining, Response::Join(JoinResponse::Never(reason))) => {
+                return Err(ProcessExit::Refused(reason));
+            }
             _ => {}
         }
         Ok(())
     }
 
     /// Does what is due.
-    pub(crate) fn work(&mut self, now: Duration, out: &mut Outbox) -> Result<(), Exit> {
-        let is_waiting = matches!(self.stage, Stage::Pausing) || !self.open.is_empty();
+    pub(crate) fn work(&mut self, now: Duration, out: &mut Outbox) -> Result<(), ProcessExit> {
+        let is_waiting = matches!(self.stage, DiscoveryStage::Pausing) || !self.open.is_empty();
         if is_waiting && now < self.until {
             return Ok(());
         }
         let silent = std::mem::take(&mut self.open);
         match self.stage {
-            Stage::Pausing => {
-                let patience = if self.node.is_in_a_hurry() { PATIENCE_OF_MEMBER } else { PATIENCE };
+            DiscoveryStage::Pausing => {
+                let patience = if self.node.is_in_a_hurry() { MEMBER_TIMEOUT } else { TIMEOUT };
                 self.rosters.clear();
-                self.begin(Stage::Asking, now + patience);
+                self.begin(DiscoveryStage::Asking, now + patience);
                 self.ask(self.node.worth_asking(), &Request::State(None), out);
             }
-            Stage::Asking => {
+            DiscoveryStage::Asking => {
                 silent.values().for_each(|node| self.node.note(port(*node), NodeState::Unreachable(NO_ANSWER.into())));
                 self.decide(now, out)?;
             }
-            Stage::Joining => self.begin(Stage::Pausing, now + PAUSE),
-            Stage::Done(_) => {}
+            DiscoveryStage::Joining => self.begin(DiscoveryStage::Pausing, now + PAUSE),
+            DiscoveryStage::Done(_) => {}
         }
         Ok(())
     }
 
-    fn decide(&mut self, now: Duration, out: &mut Outbox) -> Result<(), Exit> {
+    fn decide(&mut self, now: Duration, out: &mut Outbox) -> Result<(), ProcessExit> {
         match self.node.decide()? {
-            Step::Found => self.stage = Stage::Done(None),
+            Step::Found => self.stage = DiscoveryStage::Done(None),
             Step::Continue(own) => match self.node.find_place(&self.rosters, now - self.started_at)? {
-                Place::Same => self.stage = Stage::Done(Some(own)),
+                Place::Same => self.stage = DiscoveryStage::Done(Some(own)),
                 Place::New(through) => self.join(own.cluster, through, now, out),
                 Place::Unknown => {
                     "the node waits for its cluster".clone_into(&mut self.reason);
-                    self.begin(Stage::Pausing, now + PAUSE);
+                    self.begin(DiscoveryStage::Pausing, now + PAUSE);
                 }
-                Place::Taken(by) => return Err(Exit::Refused(format!("the node is a copy of node {by}"))),
+                Place::Taken(by) => return Err(ProcessExit::Refused(format!("the node is a copy of node {by}"))),
             },
             Step::Join { cluster, through } => {
                 let ports = through.iter().filter_map(|address| address.rsplit_once(':')?.1.parse().ok());
@@ -150,28 +154,30 @@ impl Starter {
             }
             Step::Wait { reason, founder } => {
                 (self.reason, self.founder) = (reason, founder);
-                self.begin(Stage::Pausing, now + PAUSE);
+                self.begin(DiscoveryStage::Pausing, now + PAUSE);
             }
         }
         Ok(())
     }
 
     fn join(&mut self, cluster: Uuid, mut through: Vec<u16>, now: Duration, out: &mut Outbox) {
-        self.begin(Stage::Joining, now + PATIENCE);
+        self.begin(DiscoveryStage::Joining, now + TIMEOUT);
         // Each attempt goes to one member, so that none that is cut off keeps the node out.
         let member = through.swap_remove((now.as_secs() % through.len() as u64) as usize);
         self.ask(vec![member], &Request::Join(self.node.join_request(cluster)), out);
     }
 
-    fn begin(&mut self, stage: Stage, until: Duration) {
+    fn begin(&mut self, stage: DiscoveryStage, until: Duration) {
         (self.stage, self.until) = (stage, until);
         self.asked.clear();
     }
 
     /// Sends `request` to those of `ports` that have not got it yet.
     fn ask(&mut self, ports: Vec<u16>, request: &Request, out: &mut Outbox) {
-        for node in ports.into_iter().map(Node::from).filter(|node| *node != self.address && self.asked.insert(*node)) {
-            let id = self.calls.next();
+        for node in
+            ports.into_iter().map(MachineId::from).filter(|node| *node != self.address && self.asked.insert(*node))
+        {
+            let id = self.request_ids.next();
             self.open.insert(id, node);
             out.push((node, Packet::Request(id, request.clone())));
         }

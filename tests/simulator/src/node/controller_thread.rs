@@ -1,4 +1,4 @@
-//! The thread `controller` of a node, as `control/decisions.rs` runs it: time passes, and each decision for a client takes a while.
+//! The thread `controller` of a node, as the broker runs it: time passes, and each decision for a client takes a while.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,28 +8,28 @@ use host::Rng;
 use metadata::Intent;
 use quorum::Message;
 
-use super::process_exit::Exit;
-use crate::network::packet::{Node, Outbox, Packet, Response};
+use super::process_exit::ProcessExit;
+use crate::network::packet::{MachineId, Outbox, Packet, Response};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 /// The time that the controller needs to validate the topics of one request.
 const VALIDATION: Duration = Duration::from_millis(40);
 
 /// The requests that a controller works on.
 #[derive(Default)]
-pub(crate) struct Controlling {
+pub(crate) struct ControllerThread {
     tickets: u64,
     /// The senders of the requests, with the numbers of their requests.
-    asked: BTreeMap<Ticket, (Node, u64)>,
+    asked: BTreeMap<Ticket, (MachineId, u64)>,
     /// The requests that take [`VALIDATION`]. All others take no time.
     costly: BTreeSet<Ticket>,
     busy_until: Duration,
 }
 
-impl Controlling {
+impl ControllerThread {
     /// Passes a request to the controller. `call` is the sender with its number of the request.
-    pub(crate) fn request(&mut self, controller: &mut Controller, call: (Node, u64), request: Request) {
+    pub(crate) fn request(&mut self, controller: &mut Controller, call: (MachineId, u64), request: Request) {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         if matches!(&request, Request::Change(Intent::CreateTopics(wanted)) if wanted.validate_only) {
@@ -50,15 +50,16 @@ impl Controlling {
         controller: &mut Controller,
         (now, rng): (Now, &Rng),
         out: &mut Outbox,
-    ) -> Result<Effects, Exit> {
+    ) -> Result<Effects, ProcessExit> {
         if now.monotonic < self.busy_until {
             return Ok(Effects::default());
         }
-        if self.costly.is_empty() || !protocol_rules::is_broken(Rule::TicksWaitForNoRequest) {
+        if self.costly.is_empty() || !protocol_rules::is_broken(ProtocolRule::TicksWaitForNoRequest) {
+            // The time-out comes from the seed, so that elections repeat with it.
             controller.quorum_mut().set_election_timeout(10 + rng.below(10) as usize);
             controller.pass_time(now);
         }
-        let seen = match protocol_rules::is_broken(Rule::SilentBrokersAreFenced) {
+        let seen = match protocol_rules::is_broken(ProtocolRule::SilentBrokersAreFenced) {
             true => Now { monotonic: Duration::ZERO, ..now },
             false => now,
         };

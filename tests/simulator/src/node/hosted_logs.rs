@@ -14,14 +14,14 @@ use record::{
 };
 use storage::{LastStop, LeftoverKind, Log, LogDir, ReadOptions, TransactionEnd};
 
-use super::process_exit::Exit;
-use crate::invariants::metadata_history::Truth;
-use crate::invariants::watched_replica::Watched;
-use crate::network::packet::{Keyed, NewRecord, RecordContent};
+use super::process_exit::ProcessExit;
+use crate::invariants::metadata_history::MetadataHistory;
+use crate::invariants::watched_replica::WatchedReplica;
+use crate::network::packet::{KeyedRecord, NewRecord, RecordContent};
 use crate::topic_settings::{MAX_LAG, topic_config};
 
 /// The open logs of a broker.
-pub(crate) struct Hosting {
+pub(crate) struct HostedLogs {
     pub(crate) id: BrokerId,
     dir: Arc<LogDir>,
     stop: LastStop,
@@ -33,11 +33,11 @@ pub(crate) struct Hosting {
     /// The number of open logs.
     len: usize,
     /// The open partitions with several replicas, and what the simulation has seen of them.
-    pub(crate) watched: BTreeMap<PartitionKey, Watched>,
+    pub(crate) watched: BTreeMap<PartitionKey, WatchedReplica>,
 }
 
-impl Hosting {
-    pub(crate) fn open(id: BrokerId, disk: &Disk, dir: &str, now: Duration) -> Result<Hosting, Exit> {
+impl HostedLogs {
+    pub(crate) fn open(id: BrokerId, disk: &Disk, dir: &str, now: Duration) -> Result<HostedLogs, ProcessExit> {
         disk.create_dir_all(Path::new(dir))?;
         disk.sync_dir(Path::new("/"))?;
         let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(dir)));
@@ -45,7 +45,7 @@ impl Hosting {
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
         let replicas = Replicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
-        Ok(Hosting { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
+        Ok(HostedLogs { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
     }
 
     /// Moves the clock of the replicas to `now`.
@@ -64,19 +64,20 @@ impl Hosting {
     }
 
     /// Returns an error if the log directory has failed. A node with a single one ends then.
-    pub(crate) fn check(&self) -> Result<(), Exit> {
-        if self.dir.failed() { Err(Exit::Crashed("the log directory has failed".to_owned())) } else { Ok(()) }
+    pub(crate) fn check(&self) -> Result<(), ProcessExit> {
+        if self.dir.failed() { Err(ProcessExit::Crashed("the log directory has failed".to_owned())) } else { Ok(()) }
     }
 
     /// Makes the open logs those that `image` gives this node.
-    pub(crate) fn follow(&mut self, image: &Arc<Image>, truth: &Truth) -> Result<(), Exit> {
+    pub(crate) fn follow(&mut self, image: &Arc<Image>, history: &MetadataHistory) -> Result<(), ProcessExit> {
+        // The logs on the disk are compared with the metadata once, at the first image that is in force.
         let is_first = self.closed.is_none();
         let mut closed = match self.closed.take() {
             Some(closed) => closed,
-            None => self.judge(image, truth)?,
+            None => self.set_strays_aside(image, history)?,
         };
         let (dir, stop) = (&self.dir, self.stop);
-        let open = |key: PartitionKey, topic: &str, config| -> Result<Log, Exit> {
+        let open = |key: PartitionKey, topic: &str, config| -> Result<Log, ProcessExit> {
             let name = log_name(topic, key.1);
             Ok(match closed.remove(&key) {
                 true => Log::open(dir, &name, config, stop)?,
@@ -89,7 +90,7 @@ impl Hosting {
         }
         self.closed = Some(closed);
         for ((topic, index), log) in deleted {
-            truth.check_unwanted(self.id, topic, index)?;
+            history.check_unwanted(self.id, topic, index)?;
             self.dir.disk().remove_dir_all(&log.mark_deleted()?)?;
         }
         self.watch(image);
@@ -108,17 +109,22 @@ impl Hosting {
         self.len = partitions.len();
         let of = |key: &PartitionKey| image.topic_by_id(key.0)?.partition(key.1);
         partitions.retain(|key, _| of(key).is_some_and(|partition| partition.replicas.len() > 1));
+        // A partition that was opened anew is compared with the committed records from its start.
         self.watched
             .retain(|key, watched| partitions.get(key).is_some_and(|open| Arc::ptr_eq(open, &watched.partition)));
         for (key, partition) in partitions {
             let topic = Arc::clone(&image.topic_by_id(key.0).expect("open partitions have topics").name);
-            let new = || Watched { topic, partition, compared: Offset(0), led_in: None };
+            let new = || WatchedReplica { topic, partition, compared: Offset(0), led_in: None };
             self.watched.entry(key).or_insert_with(new);
         }
     }
 
     /// Returns the logs on the disk that belong to partitions of this node, and sets the others aside.
-    fn judge(&mut self, image: &Image, truth: &Truth) -> Result<BTreeSet<PartitionKey>, Exit> {
+    fn set_strays_aside(
+        &mut self,
+        image: &Image,
+        history: &MetadataHistory,
+    ) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
         self.dir.begin_session()?;
         let mut closed = BTreeSet::new();
         for name in self.dir.all_logs()? {
@@ -133,7 +139,7 @@ impl Hosting {
             if image.topic_by_id(id).is_some_and(is_wanted) {
                 closed.insert((id, index));
             } else if id != Uuid::ZERO {
-                truth.check_unwanted(self.id, id, index)?;
+                history.check_unwanted(self.id, id, index)?;
                 self.dir.set_all_aside(&[&name], LeftoverKind::Stray)?;
             }
         }
@@ -147,13 +153,13 @@ impl Hosting {
         let mut batch = BatchBuilder::new(Compression::None);
         match record.content {
             RecordContent::Plain(value) => batch.append(now, None, Some(&value.to_be_bytes()), &[]),
-            RecordContent::Keyed(Keyed::Value { key, value, transaction }) => {
+            RecordContent::Keyed(KeyedRecord::Value { key, value, transaction }) => {
                 if let Some(producer) = transaction {
                     batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
                 }
                 batch.append(now, Some(&[key]), value.map(u64::to_be_bytes).as_ref().map(|value| &value[..]), &[])
             }
-            RecordContent::Keyed(Keyed::Marker(producer_id, result)) => {
+            RecordContent::Keyed(KeyedRecord::Marker(producer_id, result)) => {
                 let marker = TransactionMarker { result, coordinator_epoch: 0 };
                 let end =
                     TransactionEnd { producer_id, producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
@@ -181,20 +187,21 @@ impl Hosting {
     }
 
     /// Stores the checkpoints of the log directory, as the broker does every few seconds.
-    pub(crate) fn write_checkpoints(&self) -> Result<(), Exit> {
+    pub(crate) fn write_checkpoints(&self) -> Result<(), ProcessExit> {
         self.replicas.note_high_watermarks();
         Ok(self.dir.write_checkpoints()?)
     }
 
     /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that has not opened its
     /// logs yet doesn't know whether they are whole.
-    pub(crate) fn close(self, epoch: Option<i64>) -> Result<(), Exit> {
+    pub(crate) fn close(self, epoch: Option<i64>) -> Result<(), ProcessExit> {
         if self.closed.is_none() {
-            return Err(Exit::Stopped);
+            return Err(ProcessExit::Stopped);
         }
         self.dir.set_broker_epoch(epoch.unwrap_or(-1));
         let closed = self.dir.close_logs(self.replicas.close(), 1);
         closed.into_iter().collect::<Result<Vec<()>, _>>()?;
+        // The mark comes last: it promises that every log was closed without an error.
         Ok(self.dir.mark_clean_shutdown()?)
     }
 }

@@ -6,17 +6,17 @@ use std::time::Duration;
 use controller::{Controller, Now, PROBE_INTERVAL, Probe, ProbedListeners};
 use record::BrokerId;
 
-use super::request_ids::Calls;
-use crate::network::packet::{Node, Outbox, Packet, Request};
+use super::request_ids::RequestIds;
+use crate::network::packet::{MachineId, Outbox, Packet, Request};
 
 /// The probes of one process.
 #[derive(Default)]
-pub(crate) struct Probes {
-    targets: BTreeMap<Node, Target>,
+pub(crate) struct LivenessProbes {
+    targets: BTreeMap<MachineId, ProbedNode>,
     next_round: Duration,
 }
 
-struct Target {
+struct ProbedNode {
     id: BrokerId,
     /// `true` if the latest probe has no answer yet.
     is_awaited: bool,
@@ -24,9 +24,15 @@ struct Target {
     is_connected: bool,
 }
 
-impl Probes {
+impl LivenessProbes {
     /// Reports the probes without an answer and sends the next ones, if that is due.
-    pub(crate) fn work(&mut self, controller: &mut Controller, now: Now, calls: &mut Calls, out: &mut Outbox) {
+    pub(crate) fn work(
+        &mut self,
+        controller: &mut Controller,
+        now: Now,
+        request_ids: &mut RequestIds,
+        out: &mut Outbox,
+    ) {
         if now.monotonic < self.next_round {
             return;
         }
@@ -37,19 +43,19 @@ impl Probes {
                 ProbedListeners::Voter(endpoints) => endpoints.first().map(|endpoint| endpoint.port),
                 ProbedListeners::Broker(endpoints) => endpoints.first().map(|endpoint| endpoint.port),
             };
-            let Some(address) = port.map(Node::from) else { continue };
+            let Some(address) = port.map(MachineId::from) else { continue };
             let known = before.get(&address);
             if known.is_some_and(|known| known.is_awaited) {
                 controller.probed(target.node, Probe::Unanswered, now);
             }
             let is_connected = known.is_some_and(|known| known.is_connected);
-            self.targets.insert(address, Target { id: target.node, is_awaited: true, is_connected });
-            out.push((address, Packet::Request(calls.next(), Request::Probe)));
+            self.targets.insert(address, ProbedNode { id: target.node, is_awaited: true, is_connected });
+            out.push((address, Packet::Request(request_ids.next(), Request::Probe)));
         }
     }
 
     /// Takes the answer from the address `from`. `runs` is `false` if the machine has refused the connection.
-    pub(crate) fn answered(&mut self, controller: &mut Controller, from: Node, runs: bool, now: Now) {
+    pub(crate) fn answered(&mut self, controller: &mut Controller, from: MachineId, runs: bool, now: Now) {
         let Some(target) = self.targets.get_mut(&from) else { return };
         target.is_awaited = !runs;
         if std::mem::replace(&mut target.is_connected, runs) || runs {

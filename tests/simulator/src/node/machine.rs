@@ -8,10 +8,10 @@ use config::Sources;
 use host::{Disk, SimDisk};
 use record::BrokerId;
 
-use super::cluster_discovery::Starter;
+use super::cluster_discovery::ClusterDiscovery;
 use super::preformed_cluster::DATA;
 use super::process::Process;
-use crate::network::packet::{Node, port};
+use crate::network::packet::{MachineId, port};
 use crate::topic_settings::MIN_IN_SYNC;
 
 /// A machine, with a process on it or without one.
@@ -20,9 +20,9 @@ pub(crate) struct Machine {
     /// Copies of the disk, each with the time at which it was made.
     pub(crate) snapshots: Vec<(Duration, SimDisk)>,
     /// The settings from which the node finds its cluster; `None` in a cluster that was founded before the simulation.
-    pub(crate) settings: Option<Settings>,
+    pub(crate) settings: Option<NodeSettings>,
     /// The process while it looks for its cluster.
-    pub(crate) starter: Option<Starter>,
+    pub(crate) discovery: Option<ClusterDiscovery>,
     pub(crate) process: Option<Process>,
     /// The id that the latest process had.
     pub(crate) id: Option<BrokerId>,
@@ -44,22 +44,22 @@ pub(crate) struct Machine {
 
 /// The settings in which the nodes of a cluster differ.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Settings {
+pub(crate) struct NodeSettings {
     /// The nodes in `--join`.
-    pub(crate) join: Vec<Node>,
+    pub(crate) join: Vec<MachineId>,
     /// The nodes in `controller.quorum.voters`.
-    pub(crate) voters: Vec<(BrokerId, Node)>,
+    pub(crate) voters: Vec<(BrokerId, MachineId)>,
     pub(crate) id: Option<BrokerId>,
     pub(crate) rack: Option<u64>,
 }
 
 impl Machine {
-    pub(crate) fn new(disk: SimDisk, settings: Option<Settings>) -> Machine {
+    pub(crate) fn new(disk: SimDisk, settings: Option<NodeSettings>) -> Machine {
         Machine {
             disk,
             snapshots: Vec::new(),
             settings,
-            starter: None,
+            discovery: None,
             process: None,
             id: None,
             is_off: false,
@@ -74,24 +74,24 @@ impl Machine {
 
     /// Returns whether a process runs, with a cluster or without one.
     pub(crate) fn runs(&self) -> bool {
-        self.process.is_some() || self.starter.is_some()
+        self.process.is_some() || self.discovery.is_some()
     }
 
     /// Returns the state of the machine in words.
     pub(crate) fn describe(&self, now: Duration) -> String {
-        match (&self.process, &self.starter) {
+        match (&self.process, &self.discovery) {
             (Some(process), _) => process.describe(now),
-            (_, Some(starter)) => format!("starting: {}", starter.reason),
+            (_, Some(discovery)) => format!("starting: {}", discovery.reason),
             _ if self.is_off => "off".to_owned(),
             _ => format!("down: {}", self.failure),
         }
     }
 }
 
-impl Settings {
+impl NodeSettings {
     /// Returns the options of `ottla serve` for a node with these settings at the address `node`.
-    pub(crate) fn sources(&self, node: Node) -> Sources {
-        let address = |node: &Node| socket_address(*node).to_string();
+    pub(crate) fn sources(&self, node: MachineId) -> Sources {
+        let address = |node: &MachineId| socket_address(*node).to_string();
         let voters: Vec<String> = self.voters.iter().map(|(id, node)| format!("{id}@{}", address(node))).collect();
         let overrides = [
             ("min.insync.replicas", Some(MIN_IN_SYNC.to_string())),
@@ -112,7 +112,7 @@ impl Settings {
 }
 
 /// Returns the address at which the machine `node` listens.
-pub(crate) fn socket_address(node: Node) -> SocketAddr {
+pub(crate) fn socket_address(node: MachineId) -> SocketAddr {
     let [high, low] = port(node).to_be_bytes();
     SocketAddr::from((Ipv4Addr::new(10, 0, high, low), port(node)))
 }

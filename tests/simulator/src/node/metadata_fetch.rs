@@ -5,9 +5,9 @@ use metadata::LogEnd;
 use observer::{FetchPosition, Leader, Wanted};
 use record::{BrokerId, Offset};
 
-use crate::network::packet::{Content, Fetched, address};
+use crate::network::packet::{MetadataFetchResponse, MetadataLogPart, address};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 const NONE: i16 = 0;
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
@@ -19,9 +19,10 @@ const SNAPSHOT_NOT_FOUND: i16 = 98;
 const MAX_BYTES: u32 = 3_000;
 
 /// Returns the response of `controller` to a fetch, and whether it has news, so that it needn't wait.
-pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (Fetched, bool) {
+pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (MetadataFetchResponse, bool) {
     let epoch = controller.quorum().epoch();
-    let is_served = controller.is_active() || protocol_rules::is_broken(Rule::OnlyTheActiveControllerServesTheLog);
+    let is_served =
+        controller.is_active() || protocol_rules::is_broken(ProtocolRule::OnlyTheActiveControllerServesTheLog);
     let error_code = match position.leader_epoch {
         known if known < epoch => FENCED_LEADER_EPOCH,
         known if known > epoch => UNKNOWN_LEADER_EPOCH,
@@ -32,8 +33,8 @@ pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (Fetch
     let leader_address = (leader != BrokerId::NONE).then(|| address(leader.0));
     let leader = Leader { id: leader, epoch, address: leader_address };
     if error_code != NONE {
-        let content = Content::Records { high_watermark: Offset(-1), records: Vec::new() };
-        return (Fetched { error_code, leader, content }, true);
+        let content = MetadataLogPart::Records { high_watermark: Offset(-1), records: Vec::new() };
+        return (MetadataFetchResponse { error_code, leader, content }, true);
     }
     let (error_code, content, is_news) = match position.wanted {
         Wanted::Log { end, high_watermark } => {
@@ -45,10 +46,10 @@ pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (Fetch
             (error_code, content, true)
         }
     };
-    (Fetched { error_code, leader, content }, is_news)
+    (MetadataFetchResponse { error_code, leader, content }, is_news)
 }
 
-fn log(controller: &Controller, end: LogEnd, known: Offset) -> (Content, bool) {
+fn log(controller: &Controller, end: LogEnd, known: Offset) -> (MetadataLogPart, bool) {
     let log = controller.log();
     match log.locate(end.offset, end.epoch) {
         FetchStart::Here => {
@@ -57,19 +58,19 @@ fn log(controller: &Controller, end: LogEnd, known: Offset) -> (Content, bool) {
                 slice.read_into(&mut records).expect("the log can be read");
             }
             let is_news = !records.is_empty() || high_watermark > known;
-            (Content::Records { high_watermark, records }, is_news)
+            (MetadataLogPart::Records { high_watermark, records }, is_news)
         }
-        FetchStart::Checkpoint(checkpoint) => (Content::Checkpoint(checkpoint.end), true),
-        FetchStart::Diverging(end) => (Content::Diverging(end), true),
+        FetchStart::Checkpoint(checkpoint) => (MetadataLogPart::Checkpoint(checkpoint.end), true),
+        FetchStart::Diverging(end) => (MetadataLogPart::Diverging(end), true),
     }
 }
 
-fn part(controller: &Controller, id: LogEnd, position: u64) -> (i16, Content) {
+fn part(controller: &Controller, id: LogEnd, position: u64) -> (i16, MetadataLogPart) {
     let Some(checkpoint) = controller.log().checkpoint(id) else {
-        return (SNAPSHOT_NOT_FOUND, Content::Part { id, size: 0, position, bytes: Vec::new() });
+        return (SNAPSHOT_NOT_FOUND, MetadataLogPart::Part { id, size: 0, position, bytes: Vec::new() });
     };
     let len = checkpoint.len.saturating_sub(position).min(u64::from(MAX_BYTES));
     let mut bytes = vec![0; len as usize];
     checkpoint.file.read_exact_at(&mut bytes, position).expect("the checkpoint can be read");
-    (NONE, Content::Part { id, size: checkpoint.len, position, bytes })
+    (NONE, MetadataLogPart::Part { id, size: checkpoint.len, position, bytes })
 }

@@ -14,14 +14,14 @@ use metadata::{Endpoint, SecurityProtocol};
 use quorum::{Change, Options, Quorum, Start};
 use record::{BrokerId, Uuid};
 
-use crate::network::packet::{Node, port};
+use crate::network::packet::{MachineId, port};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 /// The nodes with a controller, which vote.
-pub(crate) const CONTROLLERS: RangeInclusive<Node> = 1..=3;
+pub(crate) const CONTROLLERS: RangeInclusive<MachineId> = 1..=3;
 /// All nodes. Each has a broker.
-pub(crate) const NODES: RangeInclusive<Node> = 1..=5;
+pub(crate) const NODES: RangeInclusive<MachineId> = 1..=5;
 /// The directory that holds the cluster metadata.
 pub(crate) const DATA: &str = "/data";
 /// The directory for the logs of partitions, which lies on another disk.
@@ -29,16 +29,17 @@ pub(crate) const LOGS: &str = "/logs";
 
 /// A new cluster, whose nodes have not started yet.
 #[derive(Clone, Debug)]
-pub(crate) struct Founded {
+pub(crate) struct PreformedCluster {
     pub(crate) cluster_id: Uuid,
-    disks: BTreeMap<Node, SimDisk>,
+    disks: BTreeMap<MachineId, SimDisk>,
 }
 
-impl Founded {
+impl PreformedCluster {
     /// Creates the cluster with its three voters.
-    pub(crate) fn new() -> Founded {
-        let disks: BTreeMap<Node, SimDisk> = NODES.map(|node| (node, SimDisk::new())).collect();
-        let mut quorums: BTreeMap<Node, Quorum> = CONTROLLERS.map(|node| (node, create(node, &disks[&node]))).collect();
+    pub(crate) fn new() -> PreformedCluster {
+        let disks: BTreeMap<MachineId, SimDisk> = NODES.map(|node| (node, SimDisk::new())).collect();
+        let mut quorums: BTreeMap<MachineId, Quorum> =
+            CONTROLLERS.map(|node| (node, create(node, &disks[&node]))).collect();
         for node in CONTROLLERS.skip(1) {
             let member = quorums[&node].member();
             for change in [Change::AddLearner(member.clone()), Change::AddVoter(member)] {
@@ -47,25 +48,25 @@ impl Founded {
             }
         }
         assert_eq!(quorums[&3].voters().len(), 3);
-        Founded { cluster_id: quorums[&1].image().cluster_id(), disks }
+        PreformedCluster { cluster_id: quorums[&1].image().cluster_id(), disks }
     }
 
     /// Returns a copy of a node's disk.
-    pub(crate) fn disk(&self, node: Node) -> SimDisk {
+    pub(crate) fn disk(&self, node: MachineId) -> SimDisk {
         self.disks[&node].fork_after_process_crash()
     }
 }
 
 /// Returns the options with which a node opens its cluster metadata.
-pub(crate) fn options(node: Node) -> Options {
+pub(crate) fn options(node: MachineId) -> Options {
     let endpoint = VoterEndpoint { listener: "CONTROLLER".into(), host: "node".into(), port: port(node) };
     let start = if node == 1 { Start::Bootstrap } else { Start::Join };
     Options { start, ..Options::new(BrokerId(node), vec![endpoint]) }
 }
 
 /// Returns the registration of a node's broker in the process with the number `boot`.
-pub(crate) fn registration(node: Node, cluster_id: Uuid, boot: u64) -> RegisterBroker {
-    let is_new = !protocol_rules::is_broken(Rule::EachProcessRegistersAnew);
+pub(crate) fn registration(node: MachineId, cluster_id: Uuid, boot: u64) -> RegisterBroker {
+    let is_new = !protocol_rules::is_broken(ProtocolRule::EachProcessRegistersAnew);
     let mut incarnation = [node as u8; 16];
     incarnation[8..].copy_from_slice(&(if is_new { boot } else { 0 }).to_be_bytes());
     let features = FOUNDING_FEATURES.iter().copied().chain([("eligible.leader.replicas.version", 1)]);
@@ -96,11 +97,11 @@ pub(crate) fn registration(node: Node, cluster_id: Uuid, boot: u64) -> RegisterB
 }
 
 /// Returns the id of the directory in which a founded node keeps the cluster metadata.
-pub(crate) fn directory(node: Node) -> Uuid {
+pub(crate) fn directory(node: MachineId) -> Uuid {
     Uuid([u8::try_from(node).expect("nodes have small numbers"); 16])
 }
 
-fn create(node: Node, disk: &SimDisk) -> Quorum {
+fn create(node: MachineId, disk: &SimDisk) -> Quorum {
     let disk = Disk::sim(disk.clone());
     // The first id is that of the directory, and the second that of the cluster.
     let mut ids = [directory(node), Uuid([90; 16])].into_iter();
@@ -110,7 +111,7 @@ fn create(node: Node, disk: &SimDisk) -> Quorum {
 }
 
 /// Lets all members work until they have nothing to say to each other.
-fn settle(quorums: &mut BTreeMap<Node, Quorum>) {
+fn settle(quorums: &mut BTreeMap<MachineId, Quorum>) {
     loop {
         let turns = quorums.values_mut().map(|quorum| quorum.ready().expect("the disk works").messages);
         let messages: Vec<_> = turns.flatten().collect();

@@ -8,32 +8,32 @@ use controller::{Answer, Controller, Now, Options, Request as ControllerRequest,
 use host::{Disk, Rng, SimDisk};
 use metadata::decide::ReplicaDefaults;
 use metadata::{Intent, Refusal};
-use observer::{Answer as Fetched, FetchPosition, Observer, Timing};
+use observer::{Answer as ObserverAnswer, FetchPosition, Observer, Timing};
 use quorum::{Change, MemberId, Message, Quorum, Replica, Start};
 use record::{BrokerId, Offset, Uuid};
 
-use super::broker::Broker;
+use super::broker::SimBroker;
 use super::controller_thread;
-use super::controller_thread::Controlling;
-use super::hosted_logs::Hosting;
-use super::liveness_probes::Probes;
+use super::controller_thread::ControllerThread;
+use super::hosted_logs::HostedLogs;
+use super::liveness_probes::LivenessProbes;
 use super::metadata_fetch;
 use super::preformed_cluster;
-use super::process_exit::Exit;
-use super::quorum_membership::{Member, Membership, address_of};
-use super::request_ids::Calls;
-use super::roster_exchange::Introducer;
-use crate::invariants::metadata_history::Truth;
+use super::process_exit::ProcessExit;
+use super::quorum_membership::{MemberContext, QuorumMembership, address_of};
+use super::request_ids::RequestIds;
+use super::roster_exchange::RosterExchange;
+use crate::invariants::metadata_history::MetadataHistory;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{Node, Outbox, Packet, Request, Response, address};
+use crate::network::packet::{MachineId, Outbox, Packet, Request, Response, address};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 use crate::topic_settings::MIN_IN_SYNC;
 
 /// The time for which a fetch without news waits at the controller.
 const LONG_POLL: Duration = Duration::from_millis(500);
 /// The time after which a fetch without a response counts as lost.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time between two requests to become a member of the quorum.
 const JOIN_INTERVAL: Duration = Duration::from_millis(400);
@@ -42,34 +42,34 @@ const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running node.
 pub(crate) struct Process {
-    node: Node,
+    node: MachineId,
     pub(crate) controller: Option<Controller>,
-    observer: Option<Follower>,
-    pub(crate) broker: Broker,
+    observer: Option<MetadataObserver>,
+    pub(crate) broker: SimBroker,
     /// The part of the node in founding and joining; `None` in a cluster that was founded before the simulation.
-    membership: Option<Membership>,
-    introducer: Option<Introducer>,
-    pub(crate) controlling: Controlling,
-    probes: Probes,
-    calls: Calls,
-    parked: Vec<Parked>,
+    membership: Option<QuorumMembership>,
+    roster_exchange: Option<RosterExchange>,
+    pub(crate) controller_thread: ControllerThread,
+    probes: LivenessProbes,
+    request_ids: RequestIds,
+    parked: Vec<ParkedMetadataFetch>,
     /// The end of the readable log that was compared with the others.
     compared: Offset,
     /// The time at which the node asks again to become a member of the quorum, if it isn't one.
     joins_at: Duration,
     /// The number of these requests so far. They go to the two other controllers in turn.
-    joins: Node,
+    joins: MachineId,
 }
 
 /// The observer of a node without a controller, with the number and the time of its request in flight.
-struct Follower {
+struct MetadataObserver {
     observer: Observer,
     call: Option<(u64, Duration)>,
 }
 
 /// A fetch that waits for news.
-struct Parked {
-    from: Node,
+struct ParkedMetadataFetch {
+    from: MachineId,
     id: u64,
     position: FetchPosition,
     until: Duration,
@@ -77,17 +77,23 @@ struct Parked {
 
 impl Process {
     /// Starts the process of a node in a cluster that was founded before the simulation. `boot` is the number of its start.
-    pub(crate) fn founded(node: Node, cluster: Uuid, disk: &SimDisk, boot: u64, now: Now) -> Result<Process, Exit> {
+    pub(crate) fn founded(
+        node: MachineId,
+        cluster: Uuid,
+        disk: &SimDisk,
+        boot: u64,
+        now: Now,
+    ) -> Result<Process, ProcessExit> {
         let disk = Disk::sim(disk.clone());
         let is_controller = preformed_cluster::CONTROLLERS.contains(&node);
         let controller = if is_controller { Some(open_controller(node, &disk, boot, now)?) } else { None };
         let observer = (!is_controller)
-            .then(|| Follower { observer: Observer::new(cluster, vec![address(1), address(2)]), call: None });
-        let hosting = Hosting::open(BrokerId(node), &disk, preformed_cluster::LOGS, now.monotonic)?;
-        let broker = Broker::new(
+            .then(|| MetadataObserver { observer: Observer::new(cluster, vec![address(1), address(2)]), call: None });
+        let logs = HostedLogs::open(BrokerId(node), &disk, preformed_cluster::LOGS, now.monotonic)?;
+        let broker = SimBroker::new(
             preformed_cluster::registration(node, cluster, boot),
             Timing::default(),
-            hosting,
+            logs,
             now.monotonic,
         );
         Ok(Process { observer, ..Process::new(node, controller, broker, boot, now) })
@@ -95,21 +101,21 @@ impl Process {
 
     /// Continues the process of a node that has founded or found its cluster.
     pub(crate) fn started(
-        node: Node,
+        node: MachineId,
         parts: StartedNode,
         disk: &SimDisk,
         boot: u64,
         now: Now,
-    ) -> Result<Process, Exit> {
+    ) -> Result<Process, ProcessExit> {
         let StartedNode { controller, registration, timing, origin } = parts;
-        let hosting = Hosting::open(registration.id, &Disk::sim(disk.clone()), preformed_cluster::DATA, now.monotonic)?;
-        let membership = Some(Membership::new(registration.cluster_id));
-        let introducer = Some(Introducer::new(registration.cluster_id, origin));
-        let broker = Broker::new(registration, timing, hosting, now.monotonic);
-        Ok(Process { membership, introducer, ..Process::new(node, Some(controller), broker, boot, now) })
+        let logs = HostedLogs::open(registration.id, &Disk::sim(disk.clone()), preformed_cluster::DATA, now.monotonic)?;
+        let membership = Some(QuorumMembership::new(registration.cluster_id));
+        let roster_exchange = Some(RosterExchange::new(registration.cluster_id, origin));
+        let broker = SimBroker::new(registration, timing, logs, now.monotonic);
+        Ok(Process { membership, roster_exchange, ..Process::new(node, Some(controller), broker, boot, now) })
     }
 
-    fn new(node: Node, controller: Option<Controller>, mut broker: Broker, boot: u64, now: Now) -> Process {
+    fn new(node: MachineId, controller: Option<Controller>, mut broker: SimBroker, boot: u64, now: Now) -> Process {
         if let Some(controller) = &controller {
             broker.apply(controller.quorum().image());
         }
@@ -119,10 +125,10 @@ impl Process {
             observer: None,
             membership: None,
             broker,
-            calls: Calls::of_process(boot),
-            introducer: None,
-            controlling: Controlling::default(),
-            probes: Probes::default(),
+            request_ids: RequestIds::of_process(boot),
+            roster_exchange: None,
+            controller_thread: ControllerThread::default(),
+            probes: LivenessProbes::default(),
             parked: Vec::new(),
             compared: Offset(0),
             joins_at: now.monotonic,
@@ -132,7 +138,7 @@ impl Process {
 
     /// Returns the state of the node in words.
     pub(crate) fn describe(&self, now: Duration) -> String {
-        let fenced = if self.broker.life.fenced_from() <= now { "fenced" } else { "serving" };
+        let fenced = if self.broker.lifecycle.fenced_from() <= now { "fenced" } else { "serving" };
         let broker =
             format!("broker {}, {fenced}, metadata up to {}", self.broker.id(), self.broker.image.end().offset);
         let Some(controller) = &self.controller else { return broker };
@@ -156,13 +162,13 @@ impl Process {
     /// Takes a message from the network.
     pub(crate) fn receive(
         &mut self,
-        from: Node,
+        from: MachineId,
         packet: Packet,
         now: Now,
-        truth: &mut Truth,
+        history: &mut MetadataHistory,
         out: &mut Outbox,
-    ) -> Result<(), Exit> {
-        self.broker.hosting.set_time(now.monotonic);
+    ) -> Result<(), ProcessExit> {
+        self.broker.logs.set_time(now.monotonic);
         if let (Packet::Response(id, response), Some(membership)) = (&packet, &mut self.membership)
             && membership.receive(*id, response, out)
         {
@@ -174,7 +180,7 @@ impl Process {
             }
             Packet::Request(id, Request::Probe) => out.push((from, Packet::Response(id, Response::Probe(true)))),
             Packet::Request(id, Request::Fetch(position)) => {
-                self.parked.push(Parked { from, id, position, until: now.monotonic + LONG_POLL });
+                self.parked.push(ParkedMetadataFetch { from, id, position, until: now.monotonic + LONG_POLL });
             }
             Packet::Request(id, Request::Controller(request)) => self.decide(from, id, request, out),
             Packet::Request(id, Request::Produce(record)) => self.broker.append((from, id), record, out),
@@ -184,7 +190,7 @@ impl Process {
             Packet::Response(id, Response::Fetch(fetched)) => {
                 let is_expected = |call: &mut (u64, Duration)| call.0 == id;
                 if self.observer.as_mut().is_some_and(|observer| observer.call.take_if(is_expected).is_some()) {
-                    self.observed(&fetched.answer(), now.monotonic, truth)?;
+                    self.observed(&fetched.answer(), now.monotonic, history)?;
                 }
             }
             packet => self.receive_as_member(from, packet, now, out)?,
@@ -193,37 +199,48 @@ impl Process {
     }
 
     /// Takes a message between the members of the quorum.
-    fn receive_as_member(&mut self, from: Node, packet: Packet, now: Now, out: &mut Outbox) -> Result<(), Exit> {
+    fn receive_as_member(
+        &mut self,
+        from: MachineId,
+        packet: Packet,
+        now: Now,
+        out: &mut Outbox,
+    ) -> Result<(), ProcessExit> {
         let Some(controller) = &mut self.controller else { return Ok(()) };
-        match (packet, &mut self.introducer) {
-            (Packet::Quorum(_), Some(introducer)) if !introducer.admits(from, out) => {}
+        match (packet, &mut self.roster_exchange) {
+            (Packet::Quorum(_), Some(roster_exchange)) if !roster_exchange.admits(from, out) => {}
             (Packet::Quorum(message), _) => {
-                // A message for an earlier member is refused.
+                // The message takes the way through its encoding, as between real nodes. One for an earlier member is refused.
                 let _ = Message::decode(&message.encode()).map(|message| controller.receive(message, now));
             }
             (Packet::Response(_, Response::Probe(runs)), _) => self.probes.answered(controller, from, runs, now),
-            (Packet::Request(id, Request::State(greeting)), Some(introducer)) => {
-                introducer.serve(controller, (from, id), greeting, out)?;
+            (Packet::Request(id, Request::State(greeting)), Some(roster_exchange)) => {
+                roster_exchange.serve(controller, (from, id), greeting, out)?;
             }
-            (Packet::Response(_, Response::State(_, greeting)), Some(introducer)) => {
-                introducer.answered(controller, from, greeting, out)?;
+            (Packet::Response(_, Response::State(_, greeting)), Some(roster_exchange)) => {
+                roster_exchange.answered(controller, from, greeting, out)?;
             }
-            (Packet::Response(_, Response::Refused), Some(introducer)) => {
-                introducer.answered(controller, from, None, out)?;
+            (Packet::Response(_, Response::Refused), Some(roster_exchange)) => {
+                roster_exchange.answered(controller, from, None, out)?;
             }
             _ => {}
         }
         Ok(())
     }
 
-    fn as_member(&mut self, now: Duration, out: &mut Outbox, work: impl FnOnce(&mut Membership, &mut Member<'_>)) {
+    fn as_member(
+        &mut self,
+        now: Duration,
+        out: &mut Outbox,
+        work: impl FnOnce(&mut QuorumMembership, &mut MemberContext<'_>),
+    ) {
         let active = self.active();
         if let (Some(membership), Some(controller)) = (&mut self.membership, &self.controller) {
-            work(membership, &mut Member { controller, active, now, calls: &mut self.calls, out });
+            work(membership, &mut MemberContext { controller, active, now, request_ids: &mut self.request_ids, out });
         }
     }
 
-    fn decide(&mut self, from: Node, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
+    fn decide(&mut self, from: MachineId, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
         let Some(controller) = &mut self.controller else { return };
         if let ControllerRequest::Change(Intent::RegisterBroker(broker)) = &mut request
             && broker.id == self.broker.id()
@@ -236,66 +253,78 @@ impl Process {
             broker.previous_is_gone = true;
         }
         if let ControllerRequest::Change(intent) = &request
-            && protocol_rules::is_broken(Rule::AnswersFollowTheCommit)
+            && protocol_rules::is_broken(ProtocolRule::AnswersFollowTheCommit)
             && controller.is_active()
             && let Ok(decision) = metadata::decide(&controller.quorum().image(), &Default::default(), intent)
         {
             out.push((from, Packet::Response(id, Response::Controller(Ok(Answer::Change(decision.reply))))));
         }
-        self.controlling.request(controller, (from, id), request);
+        self.controller_thread.request(controller, (from, id), request);
     }
 
     /// Does everything that is due, and collects the messages to send.
-    pub(crate) fn work(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
-        self.broker.hosting.set_time(now.monotonic);
-        self.control(now, rng, truth, out)?;
+    pub(crate) fn work(
+        &mut self,
+        now: Now,
+        rng: &Rng,
+        history: &mut MetadataHistory,
+        out: &mut Outbox,
+    ) -> Result<(), ProcessExit> {
+        self.broker.logs.set_time(now.monotonic);
+        self.control(now, rng, history, out)?;
         match self.membership {
-            Some(_) => self.as_member(now.monotonic, out, Membership::announce),
+            Some(_) => self.as_member(now.monotonic, out, QuorumMembership::announce),
             None => self.join(now.monotonic, out),
         }
         self.serve(now.monotonic, out);
-        self.observe(now.monotonic, truth, out)?;
+        self.observe(now.monotonic, history, out)?;
         let active = self.active();
-        self.broker.work(now.monotonic, active, &mut self.calls, truth, out)?;
+        self.broker.work(now.monotonic, active, &mut self.request_ids, history, out)?;
         self.replicate(out)
     }
 
     /// Does everything that is due after a message about records.
-    pub(crate) fn replicate(&mut self, out: &mut Outbox) -> Result<(), Exit> {
+    pub(crate) fn replicate(&mut self, out: &mut Outbox) -> Result<(), ProcessExit> {
         let active = self.active();
-        self.broker.replicate(active, &mut self.calls, out)
+        self.broker.replicate(active, &mut self.request_ids, out)
     }
 
     /// Returns the address of the active controller, as far as the node knows.
-    fn active(&self) -> Option<Node> {
+    fn active(&self) -> Option<MachineId> {
         match (&self.controller, &self.observer) {
             (Some(controller), _) if controller.is_active() => Some(self.node),
             (Some(controller), _) => {
                 let quorum = controller.quorum();
-                quorum.endpoints_of(quorum.leader()?).first().map(|endpoint| Node::from(endpoint.port))
+                quorum.endpoints_of(quorum.leader()?).first().map(|endpoint| MachineId::from(endpoint.port))
             }
             (_, Some(follower)) => follower.observer.controller().map(|(id, _)| id.0),
             _ => None,
         }
     }
 
-    fn control(&mut self, now: Now, rng: &Rng, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+    fn control(
+        &mut self,
+        now: Now,
+        rng: &Rng,
+        history: &mut MetadataHistory,
+        out: &mut Outbox,
+    ) -> Result<(), ProcessExit> {
         let Some(controller) = &mut self.controller else { return Ok(()) };
-        self.probes.work(controller, now, &mut self.calls, out);
-        if let Some(introducer) = &mut self.introducer {
-            introducer.work(controller, now.monotonic, &mut self.calls, out);
+        self.probes.work(controller, now, &mut self.request_ids, out);
+        if let Some(roster_exchange) = &mut self.roster_exchange {
+            roster_exchange.work(controller, now.monotonic, &mut self.request_ids, out);
         }
-        let effects = self.controlling.work(controller, (now, rng), out)?;
-        truth.check_active(self.node, controller)?;
+        let effects = self.controller_thread.work(controller, (now, rng), out)?;
+        history.check_active(self.node, controller)?;
         for message in effects.messages {
-            match &mut self.introducer {
-                Some(introducer) => introducer.send(controller, message, &mut self.calls, out),
+            match &mut self.roster_exchange {
+                Some(roster_exchange) => roster_exchange.send(controller, message, &mut self.request_ids, out),
                 None => out.push((address_of(message.to()), Packet::Quorum(message))),
             }
         }
         if let Some(image) = effects.image {
-            truth.check_image(self.node, &image)?;
-            self.compared = truth.check_log(self.node, controller, self.compared)?;
+            history.check_image(self.node, &image)?;
+            self.compared = history.check_log(self.node, controller, self.compared)?;
             self.broker.apply(image);
         }
         Ok(())
@@ -308,7 +337,7 @@ impl Process {
         let (own, status) = (controller.quorum().member(), controller.quorum().status());
         let mut members = status.voters.iter().chain(&status.learners);
         if !members.any(|replica| MemberId::from(&replica.member) == MemberId::from(&own)) {
-            let id = self.calls.next();
+            let id = self.request_ids.next();
             self.joins += 1;
             let other = (self.node + self.joins % 2) % 3 + 1;
             out.push((
@@ -333,37 +362,43 @@ impl Process {
     }
 
     /// Sends the observer's next request, if none is in flight.
-    fn observe(&mut self, now: Duration, truth: &mut Truth, out: &mut Outbox) -> Result<(), Exit> {
+    fn observe(&mut self, now: Duration, history: &mut MetadataHistory, out: &mut Outbox) -> Result<(), ProcessExit> {
         let Some(follower) = &mut self.observer else { return Ok(()) };
-        if follower.call.take_if(|(_, sent_at)| now >= *sent_at + PATIENCE).is_some() {
-            self.observed(&Fetched::Nothing, now, truth)?;
+        if follower.call.take_if(|(_, sent_at)| now >= *sent_at + TIMEOUT).is_some() {
+            self.observed(&ObserverAnswer::Nothing, now, history)?;
         }
         let Some(follower) = &mut self.observer else { return Ok(()) };
         let position = follower.observer.next_request();
         if follower.call.is_none() && now >= position.not_before {
-            let id = self.calls.next();
+            let id = self.request_ids.next();
             follower.call = Some((id, now));
-            out.push((Node::from(position.controller.port), Packet::Request(id, Request::Fetch(position))));
+            out.push((MachineId::from(position.controller.port), Packet::Request(id, Request::Fetch(position))));
         }
         Ok(())
     }
 
-    fn observed(&mut self, answer: &Fetched<'_>, now: Duration, truth: &mut Truth) -> Result<(), Exit> {
+    fn observed(
+        &mut self,
+        answer: &ObserverAnswer<'_>,
+        now: Duration,
+        history: &mut MetadataHistory,
+    ) -> Result<(), ProcessExit> {
         let Some(follower) = &mut self.observer else { return Ok(()) };
         let progress = follower.observer.receive(answer, now);
         let progress = progress.map_err(|fatal| Violation(format!("node {} ends itself: {fatal}", self.node)))?;
         if let Some(image) = progress.image {
-            truth.check_image(self.node, &image)?;
+            history.check_image(self.node, &image)?;
             self.broker.apply(image);
         }
         Ok(())
     }
 }
 
-fn open_controller(node: Node, disk: &Disk, boot: u64, now: Now) -> Result<Controller, Exit> {
-    let options = quorum::Options { compact_after_bytes: 6_000, start: Start::Join, ..founding::options(node) };
+fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<Controller, ProcessExit> {
+    let options =
+        quorum::Options { compact_after_bytes: 6_000, start: Start::Join, ..preformed_cluster::options(node) };
     // A node needs a new directory id only after it has lost the directory.
-    let new_id = || match protocol_rules::is_broken(Rule::ALostDirectoryMakesANewMember) {
+    let new_id = || match protocol_rules::is_broken(ProtocolRule::ALostDirectoryMakesANewMember) {
         true => preformed_cluster::directory(node),
         false => Uuid([200 + boot as u8; 16]),
     };

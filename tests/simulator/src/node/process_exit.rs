@@ -6,7 +6,7 @@ use crate::invariants::violation::Violation;
 
 /// The reason why a process ends.
 #[derive(Debug)]
-pub(crate) enum Exit {
+pub(crate) enum ProcessExit {
     /// The process was asked to stop.
     Stopped,
     /// The process has failed, and its service manager starts it again.
@@ -17,17 +17,17 @@ pub(crate) enum Exit {
     Wrong(Violation),
 }
 
-impl From<Violation> for Exit {
-    fn from(violation: Violation) -> Exit {
-        Exit::Wrong(violation)
+impl From<Violation> for ProcessExit {
+    fn from(violation: Violation) -> ProcessExit {
+        ProcessExit::Wrong(violation)
     }
 }
 
 macro_rules! crashes {
     ($($error:ty),*) => {
-        $(impl From<$error> for Exit {
-            fn from(error: $error) -> Exit {
-                Exit::Crashed(error.to_string())
+        $(impl From<$error> for ProcessExit {
+            fn from(error: $error) -> ProcessExit {
+                ProcessExit::Crashed(error.to_string())
             }
         })*
     };

@@ -11,17 +11,17 @@ use metadata::{Intent, Reply};
 use record::LeaderEpoch;
 use wire::messages::fetch::FetchRequest;
 
-use super::hosted_logs::Hosting;
-use super::process_exit::Exit;
-use super::request_ids::Calls;
-use crate::network::packet::{NewRecord, Node, Outbox, Packet, Request, Response};
+use super::hosted_logs::HostedLogs;
+use super::process_exit::ProcessExit;
+use super::request_ids::RequestIds;
+use crate::network::packet::{MachineId, NewRecord, Outbox, Packet, Request, Response};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
+use crate::protocol_rules::ProtocolRule;
 
 /// The time after which a request to the controllers without a response counts as lost.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// The time after which a client no longer waits for its record.
-const CLIENTS_PATIENCE: Duration = Duration::from_secs(5);
+const PRODUCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between two checkpoints of the log directory.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
 /// The time between two searches for a log to compact.
@@ -29,9 +29,9 @@ const COMPACTION_INTERVAL: Duration = Duration::from_millis(400);
 
 /// The requests that a broker has sent or received to replicate its partitions.
 #[derive(Default)]
-pub(crate) struct Replicating {
-    fetches: Vec<Fetch>,
-    appended: Vec<Waiting>,
+pub(crate) struct Replication {
+    fetches: Vec<ParkedReplicaFetch>,
+    appended: Vec<PendingProduce>,
     /// The number and the time of the request to change in-sync sets.
     altering: Option<(u64, Duration)>,
     next_checkpoint: Duration,
@@ -41,54 +41,60 @@ pub(crate) struct Replicating {
 }
 
 /// A fetch of a follower that waits for records.
-struct Fetch {
-    from: Node,
+struct ParkedReplicaFetch {
+    from: MachineId,
     id: u64,
     fetch: ParkedFetch,
     until: Duration,
 }
 
 /// A record that waits until all replicas in sync have it.
-struct Waiting {
-    from: Node,
+struct PendingProduce {
+    from: MachineId,
     id: u64,
     appended: Appended,
     until: Duration,
 }
 
-impl Replicating {
+impl Replication {
     /// Takes the fetch of a follower.
     pub(crate) fn serve(
         &mut self,
-        hosting: &mut Hosting,
-        (from, id): (Node, u64),
+        logs: &mut HostedLogs,
+        (from, id): (MachineId, u64),
         request: &FetchRequest<'_>,
         out: &mut Outbox,
     ) {
         let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-        match hosting.replicas.park(request) {
-            Ok(fetch) => self.fetches.push(Fetch { from, id, fetch, until: hosting.now() + wait }),
+        match logs.replicas.park(request) {
+            Ok(fetch) => self.fetches.push(ParkedReplicaFetch { from, id, fetch, until: logs.now() + wait }),
             Err(answer) => out.push((from, Packet::Response(id, Response::Replicate(answer)))),
         }
     }
 
     /// Takes a record of a client.
-    pub(crate) fn append(&mut self, hosting: &Hosting, (from, id): (Node, u64), record: NewRecord, out: &mut Outbox) {
-        match hosting.append(record) {
+    pub(crate) fn append(
+        &mut self,
+        logs: &HostedLogs,
+        (from, id): (MachineId, u64),
+        record: NewRecord,
+        out: &mut Outbox,
+    ) {
+        match logs.append(record) {
             Some(appended) => {
-                self.appended.push(Waiting { from, id, appended, until: hosting.now() + CLIENTS_PATIENCE })
+                self.appended.push(PendingProduce { from, id, appended, until: logs.now() + PRODUCE_TIMEOUT })
             }
             None => out.push((from, Packet::Response(id, Response::Produce(None)))),
         }
     }
 
     /// Takes the response of a leader.
-    pub(crate) fn fetched(&mut self, hosting: &mut Hosting, id: u64, answer: &LeaderAnswer) {
-        hosting.replicas.fetched(id, answer);
+    pub(crate) fn fetched(&mut self, logs: &mut HostedLogs, id: u64, answer: &LeaderAnswer) {
+        logs.replicas.fetched(id, answer);
     }
 
     /// Takes the response of a controller. Returns `false` if it belongs to another request.
-    pub(crate) fn altered(&mut self, hosting: &mut Hosting, id: u64, response: &Result<Answer, Refused>) -> bool {
+    pub(crate) fn altered(&mut self, logs: &mut HostedLogs, id: u64, response: &Result<Answer, Refused>) -> bool {
         if self.altering.take_if(|(call, _)| *call == id).is_none() {
             return false;
         }
@@ -96,54 +102,54 @@ impl Replicating {
             Ok(Answer::Change(Reply::AlterPartitions(results))) => Some(results.clone()),
             _ => None,
         };
-        hosting.replicas.altered(results);
+        logs.replicas.altered(results);
         true
     }
 
     /// Does everything that is due. `active` is the active controller as far as the node knows.
     pub(crate) fn work(
         &mut self,
-        hosting: &mut Hosting,
-        active: Option<Node>,
-        calls: &mut Calls,
+        logs: &mut HostedLogs,
+        active: Option<MachineId>,
+        request_ids: &mut RequestIds,
         out: &mut Outbox,
-    ) -> Result<(), Exit> {
-        let now = hosting.now();
-        if protocol_rules::is_broken(Rule::EpochsDecideTruncation) {
-            self.truncate_to_high_watermarks(hosting);
+    ) -> Result<(), ProcessExit> {
+        let now = logs.now();
+        if protocol_rules::is_broken(ProtocolRule::EpochsDecideTruncation) {
+            self.truncate_to_high_watermarks(logs);
         }
-        for (leader, id, mut request) in hosting.replicas.next_fetches(|| calls.next()) {
+        for (leader, id, mut request) in logs.replicas.next_fetches(|| request_ids.next()) {
             spoil(&mut request);
-            let endpoint = hosting.replicas.image().broker(leader).and_then(|leader| leader.endpoints.first());
-            out.extend(endpoint.map(|at| (Node::from(at.port), Packet::Request(id, Request::Replicate(request)))));
+            let endpoint = logs.replicas.image().broker(leader).and_then(|leader| leader.endpoints.first());
+            out.extend(endpoint.map(|at| (MachineId::from(at.port), Packet::Request(id, Request::Replicate(request)))));
         }
-        if self.altering.take_if(|(_, sent_at)| now >= *sent_at + PATIENCE).is_some() {
-            hosting.replicas.altered(None);
+        if self.altering.take_if(|(_, sent_at)| now >= *sent_at + TIMEOUT).is_some() {
+            logs.replicas.altered(None);
         }
         if let Some(node) = active.filter(|_| self.altering.is_none())
-            && let Some(alterations) = hosting.replicas.next_alterations()
+            && let Some(alterations) = logs.replicas.next_alterations()
         {
-            let id = calls.next();
+            let id = request_ids.next();
             self.altering = Some((id, now));
             let request = ControllerRequest::Change(Intent::AlterPartitions(alterations));
             out.push((node, Packet::Request(id, Request::Controller(request))));
         }
-        self.respond(hosting, out);
+        self.respond(logs, out);
         if now >= self.next_compaction {
             self.next_compaction = now + COMPACTION_INTERVAL;
-            hosting.replicas.compact(&Rng::seeded(now.as_secs()));
+            logs.replicas.compact(&Rng::seeded(now.as_secs()));
         }
         if now >= self.next_checkpoint {
             self.next_checkpoint = now + CHECKPOINT_INTERVAL;
-            hosting.write_checkpoints()?;
+            logs.write_checkpoints()?;
         }
-        hosting.check()
+        logs.check()
     }
 
     /// Responds to the fetches and records that have waited long enough.
-    fn respond(&mut self, hosting: &Hosting, out: &mut Outbox) {
-        let now = hosting.now();
-        let is_patient = !protocol_rules::is_broken(Rule::AcknowledgementsWaitForReplicas);
+    fn respond(&mut self, logs: &HostedLogs, out: &mut Outbox) {
+        let now = logs.now();
+        let is_patient = !protocol_rules::is_broken(ProtocolRule::AcknowledgementsWaitForReplicas);
         self.appended.retain(|waiting| {
             let is_safe = if is_patient { waiting.appended.acknowledgement() } else { Some(true) };
             if let Some(is_safe) = is_safe {
@@ -153,7 +159,7 @@ impl Replicating {
             is_safe.is_none() && now < waiting.until
         });
         self.fetches.retain(|parked| {
-            let answer = hosting.replicas.answer(&parked.fetch, now >= parked.until);
+            let answer = logs.replicas.answer(&parked.fetch, now >= parked.until);
             let is_parked = answer.is_none();
             out.extend(answer.map(|answer| (parked.from, Packet::Response(parked.id, Response::Replicate(answer)))));
             is_parked
@@ -161,8 +167,8 @@ impl Replicating {
     }
 
     /// Truncates logs to their high watermarks when their leaders change, as Apache Kafka did before KIP-101.
-    fn truncate_to_high_watermarks(&mut self, hosting: &Hosting) {
-        for (key, watched) in &hosting.watched {
+    fn truncate_to_high_watermarks(&mut self, logs: &HostedLogs) {
+        for (key, watched) in &logs.watched {
             let (partition, epoch) = (&watched.partition, watched.partition.leader_epoch());
             if self.epochs.insert(*key, epoch) != Some(epoch) && !partition.is_led_here() {
                 // A log that has nothing above needs no change.
@@ -174,7 +180,7 @@ impl Replicating {
 
 /// Changes a fetch as a follower would send it that doesn't compare epochs, if that rule is broken.
 fn spoil(request: &mut FetchRequest<'static>) {
-    if !protocol_rules::is_broken(Rule::EpochsDecideTruncation) {
+    if !protocol_rules::is_broken(ProtocolRule::EpochsDecideTruncation) {
         return;
     }
     let mut topics: Vec<_> = request.topics.iter().collect();

@@ -7,26 +7,30 @@ use record::BrokerId;
 
 use super::operation::Operation;
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
-use crate::node::machine::{Settings, empty_disk};
+use crate::network::packet::MachineId;
+use crate::node::machine::{NodeSettings, empty_disk};
 use crate::node::quorum_membership::address_of;
 use crate::world::World;
 
 /// Lets a cluster of at least three nodes begin: by one of [`Operation::BEGINNINGS`], or else in one of the usual ways.
 pub(crate) fn begin(world: &mut World, operation: Option<Operation>) -> Result<(), Violation> {
-    let size = 3 + world.rng.below(2) as Node;
+    let size = 3 + world.rng.below(2) as MachineId;
     match operation {
         Some(Operation::GrowBesideDeadNode) => grow_beside_dead_node(world),
         Some(Operation::GrowOverRacks) => grow(world, &[Some(0), Some(0), Some(1), Some(2)]),
         Some(Operation::NameFiveVoters) => {
             let voters: Vec<_> = (1..=5).map(|node| (BrokerId(node), node)).collect();
-            let of = |node| Settings { voters: voters.clone(), id: Some(BrokerId(node)), ..Settings::default() };
+            let of =
+                |node| NodeSettings { voters: voters.clone(), id: Some(BrokerId(node)), ..NodeSettings::default() };
             start_together(world, (1..=5).map(of).collect())
         }
         _ if operation == Some(Operation::RestoreFounder) || world.rng.below(2) == 0 => {
             grow(world, &vec![None; size as usize])
         }
-        _ => start_together(world, vec![Settings { join: (1..=size).collect(), ..Settings::default() }; size as usize]),
+        _ => start_together(
+            world,
+            vec![NodeSettings { join: (1..=size).collect(), ..NodeSettings::default() }; size as usize],
+        ),
     }
 }
 
@@ -34,7 +38,7 @@ pub(crate) fn begin(world: &mut World, operation: Option<Operation>) -> Result<(
 fn grow(world: &mut World, racks: &[Option<u64>]) -> Result<(), Violation> {
     for rack in racks {
         let join = world.nodes().pop().into_iter().collect();
-        let node = world.add(empty_disk(), Settings { join, rack: *rack, ..Settings::default() });
+        let node = world.add(empty_disk(), NodeSettings { join, rack: *rack, ..NodeSettings::default() });
         world.until(|world| world.serves(node))?;
         if node == 1 {
             world.take_snapshots();
@@ -47,10 +51,10 @@ fn grow_beside_dead_node(world: &mut World) -> Result<(), Violation> {
     grow(world, &[None, None])?;
     world.stop(2)?;
     world.wait_up_to(12_000)?;
-    let third = world.add(empty_disk(), Settings { join: vec![1], ..Settings::default() });
+    let third = world.add(empty_disk(), NodeSettings { join: vec![1], ..NodeSettings::default() });
     world.until(|world| world.serves(third))?;
     world.watch(Duration::from_secs(2), |world| {
-        let votes = |(_, status): (Node, Status)| status.voters.iter().any(|voter| address_of(&voter.member) == 2);
+        let votes = |(_, status): (MachineId, Status)| status.voters.iter().any(|voter| address_of(&voter.member) == 2);
         if world.quorum().is_some_and(votes) { Err("the dead node 2 has got a vote".to_owned()) } else { Ok(()) }
     })?;
     world.resume(2);
@@ -58,7 +62,7 @@ fn grow_beside_dead_node(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Starts nodes that name each other at about the same time, and kills some while they agree on the founder.
-fn start_together(world: &mut World, all: Vec<Settings>) -> Result<(), Violation> {
+fn start_together(world: &mut World, all: Vec<NodeSettings>) -> Result<(), Violation> {
     for settings in all {
         world.add(empty_disk(), settings);
     }

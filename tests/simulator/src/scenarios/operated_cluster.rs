@@ -12,30 +12,30 @@ use super::operation::Operation;
 use super::{cluster_formation, partial_faults, unclean_election};
 use crate::client::any;
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
-use crate::node::machine::{Settings, empty_disk};
+use crate::network::packet::MachineId;
+use crate::node::machine::{NodeSettings, empty_disk};
 use crate::node::preformed_cluster::DATA;
 use crate::node::quorum_membership::{address_of, members};
-use crate::report::Report;
+use crate::report::SimulationReport;
 use crate::topic_settings::is_durable;
 use crate::world::health_checks::partitions;
-use crate::world::{Repair, World};
+use crate::world::{FaultRepair, World};
 
 /// The number of operations in the life of one cluster, after its beginning.
 const OPERATIONS: usize = 3;
 /// The time for which faults strike during an operation.
-const TURMOIL: Duration = Duration::from_secs(8);
+const FAULT_PERIOD: Duration = Duration::from_secs(8);
 /// The time for which a copy of a node runs beside the node.
-const RIVALRY: Duration = Duration::from_secs(5);
+const COPY_LIFETIME: Duration = Duration::from_secs(5);
 
 /// Simulates one cluster. The seed chooses its operations, unless all are to be `only` one.
-pub(crate) fn simulate(seed: u64, only: Option<Operation>) -> Result<Report, Violation> {
+pub(crate) fn simulate(seed: u64, only: Option<Operation>) -> Result<SimulationReport, Violation> {
     let mut world = World::new(seed);
-    let judged = judge(&mut world, only);
-    world.conclude(judged)
+    let checked = run(&mut world, only);
+    world.conclude(checked)
 }
 
-fn judge(world: &mut World, only: Option<Operation>) -> Result<(), Violation> {
+fn run(world: &mut World, only: Option<Operation>) -> Result<(), Violation> {
     let beginning = match only {
         Some(only) => Some(only).filter(|only| Operation::BEGINNINGS.contains(only)),
         None => Operation::BEGINNINGS.get(world.rng.below(10) as usize).copied(),
@@ -58,7 +58,7 @@ fn judge(world: &mut World, only: Option<Operation>) -> Result<(), Violation> {
         world.note(&format!("the operation {operation:?} begins"));
         if operation == Operation::Faults || (operation.meets_faults() && world.rng.below(2) == 0) {
             world.begin_faults(Duration::ZERO);
-            world.repair_after(TURMOIL, Repair::All);
+            world.repair_after(FAULT_PERIOD, FaultRepair::All);
         }
         carry_out(world, operation)?;
         world.heal()?;
@@ -122,12 +122,12 @@ fn carry_out(world: &mut World, operation: Operation) -> Result<(), Violation> {
     }
 }
 
-fn join_or_leave(world: &mut World, node: Node) -> Result<(), Violation> {
+fn join_or_leave(world: &mut World, node: MachineId) -> Result<(), Violation> {
     let (nodes, settings) = (world.nodes(), world.settings(node).clone());
     let is_named_voter = settings.voters.iter().any(|(_, voter)| *voter == node);
     if nodes.len() == 3 || is_named_voter || (nodes.len() < 5 && world.rng.below(2) == 0) {
         let rack = settings.rack.map(|_| world.rng.below(3));
-        let new = world.add(empty_disk(), Settings { join: nodes, rack, ..Settings::default() });
+        let new = world.add(empty_disk(), NodeSettings { join: nodes, rack, ..NodeSettings::default() });
         world.note(&format!("node {new} joins"));
         return Ok(());
     }
@@ -145,9 +145,9 @@ fn join_or_leave(world: &mut World, node: Node) -> Result<(), Violation> {
 }
 
 /// Lets the node on the machine `copy` run for a while, whose disk is a copy of that of `original`. The original must keep its place.
-fn displace_nobody(world: &mut World, copy: Node, original: Node) -> Result<(), Violation> {
+fn displace_nobody(world: &mut World, copy: MachineId, original: MachineId) -> Result<(), Violation> {
     world.note(&format!("node {copy} has a copy of the disk of node {original}"));
-    world.watch(RIVALRY, |world| {
+    world.watch(COPY_LIFETIME, |world| {
         let displaced = |problem| format!("a copy of node {original} has displaced it: {problem}");
         world.serves(original).map_err(displaced)?;
         match world.quorum().is_some_and(|(_, status)| members(&status).any(|member| address_of(member) == copy)) {
@@ -173,12 +173,12 @@ fn all_die(world: &mut World) -> bool {
     loses_power
 }
 
-fn all_die_and_return(world: &mut World, unlucky: Node) -> Result<(), Violation> {
+fn all_die_and_return(world: &mut World, unlucky: MachineId) -> Result<(), Violation> {
     // A voter with an older disk denies what it has acknowledged, so a decision that only one other voter has could get lost.
     world.until(|world| {
         let processes = world.machines.values().filter_map(|machine| machine.process.as_ref());
         let mut ends = processes.map(|process| process.broker.image.end());
-        let newest = world.truth.newest().map(|image| image.end());
+        let newest = world.history.newest().map(|image| image.end());
         if ends.all(|end| Some(end) == newest) { Ok(()) } else { Err("a node has old metadata".to_owned()) }
     })?;
     let mut nodes = world.nodes();
@@ -196,13 +196,13 @@ fn all_die_and_return(world: &mut World, unlucky: Node) -> Result<(), Violation>
 }
 
 /// Checks that partitions get leaders without the node `late`, unless only that node may have committed records.
-fn all_die_and_one_is_late(world: &mut World, late: Node) -> Result<(), Violation> {
+fn all_die_and_one_is_late(world: &mut World, late: MachineId) -> Result<(), Violation> {
     let (nodes, established) = (world.nodes(), established(world));
     let loses_power = all_die(world);
     nodes.into_iter().filter(|node| *node != late).for_each(|node| world.resume(node));
     world.until(|world| {
         world.nodes().into_iter().try_for_each(|node| world.serves(node))?;
-        let image = world.truth.newest().expect("nodes serve");
+        let image = world.history.newest().expect("nodes serve");
         let promised = partitions(image).filter(|(_, topic, _)| !loses_power || is_durable(&topic.name));
         let promised = promised.filter(|(key, ..)| established.contains(key));
         let is_running = |id: BrokerId| world.registered(image, id).is_some();
@@ -217,7 +217,7 @@ fn all_die_and_one_is_late(world: &mut World, late: Node) -> Result<(), Violatio
 /// Returns the partitions whose replicas all have a log. A log that was never created can't be told from a lost one, so
 /// its partition waits for all replicas.
 fn established(world: &World) -> Vec<PartitionKey> {
-    let image = world.truth.newest().expect("a healthy cluster has metadata");
+    let image = world.history.newest().expect("a healthy cluster has metadata");
     let has_logs = |key, replicas: &[BrokerId]| replicas.iter().all(|id| world.replica(image, *id, key).is_some());
     partitions(image).filter(|(key, _, of)| has_logs(*key, &of.replicas)).map(|(key, ..)| key).collect()
 }
@@ -245,7 +245,7 @@ fn recover(world: &mut World) -> Result<(), Violation> {
     world.resume(survivor);
     world.until(|world| world.serves(survivor))?;
     // The other nodes have removed the logs of topics whose deletion the survivor has missed.
-    let image = world.truth.newest().expect("a node serves");
+    let image = world.history.newest().expect("a node serves");
     let deleted = partitions(image).map(|(key, ..)| key).filter(|key| before.topic_by_id(key.0).is_none()).collect();
     world.give_up(deleted);
     for node in others {

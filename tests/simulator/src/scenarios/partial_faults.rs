@@ -9,7 +9,7 @@ use metadata::decide::CreateTopics;
 
 use crate::client::creation;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, Node, Packet, Request};
+use crate::network::packet::{CLIENT, MachineId, Packet, Request};
 use crate::topic_settings::MAX_LAG;
 use crate::world::World;
 use crate::world::health_checks::partitions;
@@ -27,7 +27,7 @@ pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
     world.watch(STORM, |world| {
         let validation = CreateTopics { validate_only: true, ..creation(&world.rng, "storm", 1, 1) };
         let request = Request::Controller(ControllerRequest::Change(Intent::CreateTopics(validation)));
-        let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controlling.backlog());
+        let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controller_thread.backlog());
         world.send(CLIENT, vec![(active, Packet::Request(0, request)); CLIENTS.saturating_sub(backlog)]);
         let mut controllers =
             world.machines.values().filter_map(|machine| machine.process.as_ref()?.controller.as_ref());
@@ -56,21 +56,22 @@ pub(crate) fn lose_majority(world: &mut World) -> Result<(), Violation> {
     Ok(())
 }
 
-fn fences_nobody(world: &World, but: Option<Node>) -> Result<(), String> {
-    let image = world.truth.newest().expect("the cluster has metadata");
-    let is_fenced = |node: &Node| world.machines[node].id.and_then(|id| image.broker(id)).is_none_or(|one| one.fenced);
+fn fences_nobody(world: &World, but: Option<MachineId>) -> Result<(), String> {
+    let image = world.history.newest().expect("the cluster has metadata");
+    let is_fenced =
+        |node: &MachineId| world.machines[node].id.and_then(|id| image.broker(id)).is_none_or(|one| one.fenced);
     let fenced = world.nodes().into_iter().filter(|node| Some(*node) != but).find(is_fenced);
     fenced.map_or(Ok(()), |node| Err(format!("the healthy node {node} is fenced")))
 }
 
 /// Loses all fetches of the nodes but `spared`. A follower that leaves an in-sync set for that must stay out.
-pub(crate) fn silence_followers(world: &mut World, spared: Node) -> Result<(), Violation> {
+pub(crate) fn silence_followers(world: &mut World, spared: MachineId) -> Result<(), Violation> {
     world.filters.silent_followers = world.nodes().into_iter().filter(|node| *node != spared).collect();
     let (leader, mut out) = (world.machine(spared).id, BTreeSet::new());
     // Fetches that were under way arrive.
     world.wait(MAX_LAG / 2)?;
     world.watch(MAX_LAG * 3, |world| {
-        let image = world.truth.newest().expect("the cluster has metadata");
+        let image = world.history.newest().expect("the cluster has metadata");
         for (key, topic, partition) in partitions(image).filter(|(.., partition)| partition.leader == leader) {
             if let Some(id) = partition.isr.iter().find(|id| out.contains(&(key, **id))) {
                 return Err(format!("node {id} is in sync for {}-{} again without a fetch", topic.name, key.1));
@@ -85,7 +86,7 @@ pub(crate) fn silence_followers(world: &mut World, spared: Node) -> Result<(), V
 
 /// Holds back the requests that take the followers on `node` into in-sync sets, and lets them arrive twice: when the node is
 /// fenced, and when it is back with an older disk.
-pub(crate) fn delay_alterations(world: &mut World, node: Node) -> Result<(), Violation> {
+pub(crate) fn delay_alterations(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.stop(node)?;
     world.wait(MAX_LAG * 2)?;
     world.filters.held = Some(Vec::new());
@@ -109,7 +110,7 @@ pub(crate) fn delay_alterations(world: &mut World, node: Node) -> Result<(), Vio
 }
 
 /// Sends the requests that were held back, and returns them.
-fn release_held(world: &mut World) -> Vec<(Node, Node, Packet)> {
+fn release_held(world: &mut World) -> Vec<(MachineId, MachineId, Packet)> {
     let held = world.filters.held.take().unwrap_or_default();
     for (from, to, packet) in &held {
         world.send(*from, vec![(*to, packet.clone())]);
@@ -119,14 +120,14 @@ fn release_held(world: &mut World) -> Vec<(Node, Node, Packet)> {
 
 /// Moves the logs of `node` to another directory while nothing is written, and no follower's fetch waits there. No follower may leave
 /// an in-sync set for that.
-pub(crate) fn move_logs(world: &mut World, node: Node) -> Result<(), Violation> {
+pub(crate) fn move_logs(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.has_requests = false;
     world.until(|world| world.settled())?;
-    let followers: Vec<Node> = world.nodes().into_iter().filter(|other| *other != node).collect();
+    let followers: Vec<MachineId> = world.nodes().into_iter().filter(|other| *other != node).collect();
     let thaw = world.now + Duration::from_millis(800);
     followers.iter().for_each(|follower| world.machine(*follower).frozen_until = thaw);
     world.wait(Duration::from_millis(700))?;
-    world.machine(node).process.iter_mut().for_each(|process| process.broker.hosting.move_logs());
+    world.machine(node).process.iter_mut().for_each(|process| process.broker.logs.move_logs());
     world.watch(MAX_LAG * 2, |world| world.healthy())?;
     world.has_requests = true;
     Ok(())

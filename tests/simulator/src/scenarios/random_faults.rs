@@ -7,9 +7,9 @@ use metadata::Voter;
 use record::BrokerId;
 
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
-use crate::node::preformed_cluster::{CONTROLLERS, Founded, NODES};
-use crate::report::Report;
+use crate::network::packet::MachineId;
+use crate::node::preformed_cluster::{CONTROLLERS, NODES, PreformedCluster};
+use crate::report::SimulationReport;
 use crate::world::World;
 
 /// The virtual time for which faults strike.
@@ -21,17 +21,17 @@ const PROOF: Duration = Duration::from_secs(4);
 /// The time after which a dead broker must be fenced: its session, and the work of the controller.
 const FENCING: Duration = Duration::from_secs(11);
 
-static FOUNDED: OnceLock<Founded> = OnceLock::new();
+static PREFORMED: OnceLock<PreformedCluster> = OnceLock::new();
 
 /// Simulates one cluster.
-pub(crate) fn simulate(seed: u64) -> Result<Report, Violation> {
-    let mut world = World::founded(seed, FOUNDED.get_or_init(Founded::new));
-    let judged = judge(&mut world);
-    world.conclude(judged)
+pub(crate) fn simulate(seed: u64) -> Result<SimulationReport, Violation> {
+    let mut world = World::founded(seed, PREFORMED.get_or_init(PreformedCluster::new));
+    let checked = run(&mut world);
+    world.conclude(checked)
 }
 
 /// Lets the world go through chaos and recovery, and checks what is left.
-fn judge(world: &mut World) -> Result<(), Violation> {
+fn run(world: &mut World) -> Result<(), Violation> {
     world.run_until(CHAOS)?;
     world.repair_all();
     world.note("all faults end");
@@ -70,10 +70,10 @@ fn check_voters(world: &World) -> Result<(), Violation> {
 
 /// Kills a broker for good and checks that it is fenced.
 fn check_fencing(world: &mut World) -> Result<(), Violation> {
-    let node: Node = *NODES.end();
+    let node: MachineId = *NODES.end();
     world.machines.get_mut(&node).expect("the node exists").process = None;
     world.run_until(world.now + FENCING)?;
-    let newest = world.truth.newest().expect("the cluster has metadata");
+    let newest = world.history.newest().expect("the cluster has metadata");
     match newest.broker(BrokerId(node)) {
         Some(broker) if !broker.fenced => {
             Err(Violation(format!("node {node} isn't fenced {FENCING:?} after its death")))

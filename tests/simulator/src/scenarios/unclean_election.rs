@@ -10,7 +10,7 @@ use metadata::decide::{ElectLeaders, Election, ElectionType};
 use record::{BrokerId, PartitionIndex};
 
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
+use crate::network::packet::MachineId;
 use crate::node::preformed_cluster::DATA;
 use crate::topic_settings::MAX_LAG;
 use crate::world::World;
@@ -21,10 +21,11 @@ const TOPIC: &str = "c.plain";
 
 /// Lets a follower fall behind, takes the brokers of the other replicas out of service, and has the follower elected.
 pub(crate) fn elect(world: &mut World) -> Result<(), Violation> {
-    let image = Arc::clone(world.truth.newest().expect("the cluster has metadata"));
+    let image = Arc::clone(world.history.newest().expect("the cluster has metadata"));
     let topic = image.topic(TOPIC).expect("all clusters have the topic");
     let (key, partition) = ((topic.id, PartitionIndex(0)), &topic.partitions[0]);
-    let address = |id: BrokerId| Node::from(image.broker(id).expect("all replicas are registered").endpoints[0].port);
+    let address =
+        |id: BrokerId| MachineId::from(image.broker(id).expect("all replicas are registered").endpoints[0].port);
     let behind = *partition.replicas.iter().find(|id| Some(**id) != partition.leader).expect("there are followers");
     let others: Vec<BrokerId> = partition.replicas.iter().copied().filter(|id| *id != behind).collect();
     world.filters.silent_followers.insert(address(behind));
@@ -37,8 +38,8 @@ pub(crate) fn elect(world: &mut World) -> Result<(), Violation> {
         world.filters.unregistered.insert(address(*id));
         world.resume(address(*id));
     }
-    world.insist(|world, _| {
-        let is_led = world.truth.newest()?.topic(TOPIC)?.partitions[0].leader.is_some();
+    world.request_until_done(|world, _| {
+        let is_led = world.history.newest()?.topic(TOPIC)?.partitions[0].leader.is_some();
         (!is_led).then(|| request(vec![Election { topic: TOPIC.into(), index: key.1 }]))
     })?;
     world.filters.unregistered.clear();
@@ -46,10 +47,10 @@ pub(crate) fn elect(world: &mut World) -> Result<(), Violation> {
     world.heal()?;
     for id in others {
         let machine = &world.machines[&address(id)];
-        let hosting = &machine.process.as_ref().expect("all nodes run").broker.hosting;
+        let logs = &machine.process.as_ref().expect("all nodes run").broker.logs;
         let kept = quarantined(&Disk::sim(machine.disk.clone()));
         let is_kept = |value: u64| kept.windows(8).any(|bytes| bytes == value.to_be_bytes());
-        let mut removed = confirmed.iter().filter(|(_, offset, value)| hosting.value(key, *offset) != Some(*value));
+        let mut removed = confirmed.iter().filter(|(_, offset, value)| logs.value(key, *offset) != Some(*value));
         if let Some((_, offset, _)) = removed.find(|(.., value)| !is_kept(*value)) {
             return Err(Violation(format!("node {id} has erased the committed record of {TOPIC}-0 at {offset}")));
         }
@@ -67,12 +68,12 @@ pub(crate) fn go_on_without(world: &mut World, id: BrokerId) -> Result<(), Viola
     world.until_fenced(id)?;
     world.wait(MAX_LAG)?;
     let waiting = |world: &World| -> Vec<_> {
-        let all = world.truth.newest().into_iter().flat_map(|image| partitions(image));
+        let all = world.history.newest().into_iter().flat_map(|image| partitions(image));
         let waiting = all.filter(|(.., of)| of.leader.is_none() && of.replicas.contains(&id));
         waiting.map(|(key, topic, _)| (key, Election { topic: Arc::clone(&topic.name), index: key.1 })).collect()
     };
     world.give_up(waiting(world).into_iter().map(|(key, _)| key).collect());
-    world.insist(|world, _| {
+    world.request_until_done(|world, _| {
         let elections: Vec<_> = waiting(world).into_iter().map(|(_, election)| election).collect();
         (!elections.is_empty()).then(|| request(elections))
     })

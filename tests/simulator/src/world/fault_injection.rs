@@ -7,25 +7,26 @@ use host::Disk;
 use host::sim::{Failure, Fault, OpKind, Subset};
 
 use crate::client::any;
-use crate::invariants::unclean_stops::Loss;
+use crate::invariants::unclean_stops::RecordLoss;
 use crate::network::Network;
-use crate::network::packet::{CLIENT, Node};
+use crate::network::packet::{CLIENT, MachineId};
 use crate::node::preformed_cluster::{CONTROLLERS, DATA};
 use crate::protocol_rules;
-use crate::protocol_rules::Rule;
-use crate::world::{Repair, World};
+use crate::protocol_rules::ProtocolRule;
+use crate::world::{FaultRepair, World};
 
 impl World {
     /// Lets one random fault strike.
     pub(crate) fn strike(&mut self) {
         let Some(node) = self.any_node() else { return };
         let pause = Duration::from_millis(50 + self.rng.below(1_000) * self.rng.below(10));
+        // A fault that the partitions needn't survive falls through to a later arm.
         let name = match self.rng.below(100) {
-            0..18 if self.is_survived(node, Loss::Nothing) => {
+            0..18 if self.is_survived(node, RecordLoss::Nothing) => {
                 self.kill(node);
                 "process killed"
             }
-            18..30 if self.is_survived(node, Loss::Unsynced) => {
+            18..30 if self.is_survived(node, RecordLoss::Unsynced) => {
                 self.cut_power(node, Subset::Random(self.rng.next_u64()));
                 "power failure"
             }
@@ -46,30 +47,30 @@ impl World {
             }
             66..72 => {
                 self.machine(node).slowness = Duration::from_millis(1 + self.rng.below(60));
-                self.repair_after(pause, Repair::Disk(node));
+                self.repair_after(pause, FaultRepair::Disk(node));
                 "disk slow"
             }
             72..82 => {
                 let delay = Duration::from_millis(1 + self.rng.below(800));
                 let (loss, duplicates) = (self.rng.below(40), self.rng.below(40));
                 self.network = Network { loss, duplicates, delay, cut: std::mem::take(&mut self.network.cut) };
-                self.repair_after(pause, Repair::Weather);
+                self.repair_after(pause, FaultRepair::Network);
                 "messages lost, late and doubled"
             }
             82..89 if self.machines[&node].settings.is_some() => {
                 self.filters.refusing.insert(node);
-                self.repair_after(pause, Repair::Firewall(node));
+                self.repair_after(pause, FaultRepair::Firewall(node));
                 "probes refused by a firewall"
             }
             82..89 => {
                 self.machine(node).ahead_ms = self.rng.below(7_200_000) as i64 - 3_600_000;
                 "wall clock set"
             }
-            89..91 if self.may_lose_metadata(node) && self.is_survived(node, Loss::Nothing) => {
+            89..91 if self.may_lose_metadata(node) && self.is_survived(node, RecordLoss::Nothing) => {
                 self.lose_metadata(node);
                 "cluster metadata lost on one disk"
             }
-            89..94 if self.is_survived(node, Loss::Nothing) => {
+            89..94 if self.is_survived(node, RecordLoss::Nothing) => {
                 let fault = Fault::next(OpKind::Sync, Failure::Io).after(self.rng.below(5));
                 self.machine(node).disk.inject(fault);
                 "sync failed"
@@ -77,7 +78,7 @@ impl World {
             _ => {
                 let now = self.now;
                 if let Some(process) = &mut self.machine(node).process {
-                    process.broker.life.stop(now);
+                    process.broker.lifecycle.stop(now);
                 }
                 "node stopped in order"
             }
@@ -87,15 +88,17 @@ impl World {
     }
 
     /// Ends a fault.
-    pub(crate) fn repair(&mut self, repair: Repair) {
+    pub(crate) fn repair(&mut self, repair: FaultRepair) {
         match repair {
-            Repair::Link(from, to) => drop(self.network.cut.remove(&(from, to))),
-            Repair::Weather => {
+            FaultRepair::Link(from, to) => drop(self.network.cut.remove(&(from, to))),
+            FaultRepair::Network => {
                 self.network = Network { cut: std::mem::take(&mut self.network.cut), ..Network::default() }
             }
-            Repair::Disk(node) => self.machines.get_mut(&node).into_iter().for_each(|at| at.slowness = Duration::ZERO),
-            Repair::Firewall(node) => drop(self.filters.refusing.remove(&node)),
-            Repair::All => self.repair_all(),
+            FaultRepair::Disk(node) => {
+                self.machines.get_mut(&node).into_iter().for_each(|at| at.slowness = Duration::ZERO)
+            }
+            FaultRepair::Firewall(node) => drop(self.filters.refusing.remove(&node)),
+            FaultRepair::All => self.repair_all(),
         }
     }
 
@@ -109,29 +112,29 @@ impl World {
         }
     }
 
-    fn any_node(&self) -> Option<Node> {
+    fn any_node(&self) -> Option<MachineId> {
         any(&self.rng, self.nodes().into_iter())
     }
 
     /// Returns whether `node` has a controller with a disk of its own, and the quorum survives its loss.
-    fn may_lose_metadata(&self, node: Node) -> bool {
+    fn may_lose_metadata(&self, node: MachineId) -> bool {
         self.machines[&node].settings.is_none() && CONTROLLERS.contains(&node) && !self.has_lost_metadata
     }
 
-    fn cut(&mut self, from: Node, to: Node, pause: Duration) {
+    fn cut(&mut self, from: MachineId, to: MachineId, pause: Duration) {
         self.network.cut.insert((from, to));
-        self.repair_after(pause, Repair::Link(from, to));
+        self.repair_after(pause, FaultRepair::Link(from, to));
     }
 
     /// Kills the process on `node`, if there is one.
-    pub(crate) fn kill(&mut self, node: Node) {
+    pub(crate) fn kill(&mut self, node: MachineId) {
         if self.machines[&node].runs() {
             self.crash(node);
         }
     }
 
     /// Empties the disk on which a node keeps the cluster metadata. Its logs lie on another one.
-    fn lose_metadata(&mut self, node: Node) {
+    fn lose_metadata(&mut self, node: MachineId) {
         self.has_lost_metadata = true;
         self.kill(node);
         let disk = Disk::sim(self.machine(node).disk.clone());
@@ -140,20 +143,20 @@ impl World {
     }
 
     /// Cuts the power of a machine, whose disk keeps `subset` of what no sync has covered.
-    pub(crate) fn cut_power(&mut self, node: Node, subset: Subset) {
-        let forgotten = match protocol_rules::is_broken(Rule::PromisesAreOnDisk) {
+    pub(crate) fn cut_power(&mut self, node: MachineId, subset: Subset) {
+        let forgotten = match protocol_rules::is_broken(ProtocolRule::PromisesAreOnDisk) {
             true => self.rng.below(60) as usize,
             false => 0,
         };
         let machine = self.machine(node);
         let was_running = machine.runs();
-        (machine.process, machine.starter) = (None, None);
+        (machine.process, machine.discovery) = (None, None);
         let kept = machine.disk.op_count().saturating_sub(forgotten);
         machine.disk = match forgotten {
             0 => machine.disk.power_failure(subset),
             _ => machine.disk.state_after(kept).power_failure(subset),
         };
-        self.note_stop(node, Loss::Unsynced);
+        self.note_stop(node, RecordLoss::Unsynced);
         if was_running {
             self.start_after_a_while(node);
         }

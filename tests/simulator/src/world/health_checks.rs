@@ -9,8 +9,8 @@ use record::{BrokerId, Offset};
 
 use crate::invariants::committed_records::describe;
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
-use crate::report::Report;
+use crate::network::packet::MachineId;
+use crate::report::SimulationReport;
 use crate::world::World;
 
 /// The number of times that the client tries to write to all partitions at the end.
@@ -20,7 +20,7 @@ impl World {
     /// Checks that exactly one controller is active, all nodes serve, and all replicas are in sync. The error is the first problem.
     pub(crate) fn healthy(&self) -> Result<(), String> {
         let active: Vec<_> = self.active().collect();
-        let Some(image) = self.truth.newest().filter(|_| active.len() == 1) else {
+        let Some(image) = self.history.newest().filter(|_| active.len() == 1) else {
             return Err(format!("the nodes with an active controller are {active:?}"));
         };
         self.nodes().into_iter().try_for_each(|node| self.serves(node))?;
@@ -36,14 +36,14 @@ impl World {
     }
 
     /// Checks that the broker on `node` is in service.
-    pub(crate) fn serves(&self, node: Node) -> Result<(), String> {
+    pub(crate) fn serves(&self, node: MachineId) -> Result<(), String> {
         let machine = &self.machines[&node];
-        let (Some(process), Some(image)) = (&machine.process, self.truth.newest()) else {
+        let (Some(process), Some(image)) = (&machine.process, self.history.newest()) else {
             return Err(format!("node {node} is {}", machine.describe(self.now)));
         };
         let registered = image.broker(process.broker.id()).filter(|known| known.is_active());
-        let is_registered = registered.is_some_and(|known| Some(known.epoch) == process.broker.life.epoch());
-        match is_registered && process.broker.life.fenced_from() > self.now {
+        let is_registered = registered.is_some_and(|known| Some(known.epoch) == process.broker.lifecycle.epoch());
+        match is_registered && process.broker.lifecycle.fenced_from() > self.now {
             true => Ok(()),
             false => Err(format!("node {node} is fenced")),
         }
@@ -52,15 +52,15 @@ impl World {
     /// Checks that the cluster is healthy, and that all nodes have the newest metadata, exactly their logs, and all records.
     pub(crate) fn settled(&self) -> Result<(), String> {
         self.healthy()?;
-        let image = self.truth.newest().expect("a healthy cluster has metadata");
+        let image = self.history.newest().expect("a healthy cluster has metadata");
         for node in self.nodes() {
             let broker = &self.machines[&node].process.as_ref().expect("all nodes run").broker;
             let wanted = partitions(image).filter(|(.., partition)| partition.replicas.contains(&broker.id())).count();
             if broker.image.end() != image.end() {
                 return Err(format!("node {node} has old metadata"));
             }
-            if broker.hosting.len() != wanted {
-                return Err(format!("node {node} has {} open logs instead of {wanted}", broker.hosting.len()));
+            if broker.logs.len() != wanted {
+                return Err(format!("node {node} has {} open logs instead of {wanted}", broker.logs.len()));
             }
         }
         for (key, topic, partition) in partitions(image).filter(|(key, _, of)| !self.is_damaged(image, *key, of)) {
@@ -84,14 +84,14 @@ impl World {
     }
 
     fn has_damage(&self, image: &Image, id: BrokerId, key: PartitionKey) -> bool {
-        let watched = self.registered(image, id).and_then(|process| process.broker.hosting.watched.get(&key));
+        let watched = self.registered(image, id).and_then(|process| process.broker.logs.watched.get(&key));
         watched.is_some_and(|watched| watched.is_damaged(watched.partition.reader().end().offset))
     }
 
     /// Checks that consumers get the committed records from each replica of a settled cluster. The replicas of a partition that was
     /// given up must agree with their leader, whose records are the committed ones from now on.
     pub(crate) fn check_consumers(&mut self) -> Result<(), Violation> {
-        let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
+        let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         for (key, topic, partition) in partitions(&image) {
             // A failed sync and a later power failure leave damage that only the scrubber finds, and that doesn't run here.
             let is_lost = self.committed.given_up.contains(&key)
@@ -117,14 +117,14 @@ impl World {
     fn watch_anew(&mut self, key: PartitionKey) {
         self.client.forget_records(key);
         let processes = self.machines.values_mut().filter_map(|machine| machine.process.as_mut());
-        for watched in processes.filter_map(|process| process.broker.hosting.watched.get_mut(&key)) {
+        for watched in processes.filter_map(|process| process.broker.logs.watched.get_mut(&key)) {
             (watched.compared, watched.led_in) = (Offset(0), None);
         }
     }
 
     /// Checks that a settled cluster has all topics and records that it has confirmed, and takes new records.
     pub(crate) fn check_end(&mut self) -> Result<(), Violation> {
-        let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
+        let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         self.client.check_topics(&image)?;
         self.check_consumers()?;
         // A partition may just be returning to its preferred leader. Producers send their records again then.
@@ -142,7 +142,7 @@ impl World {
 
     /// Writes a record to each partition. Returns the number of records that are not acknowledged within a second.
     fn write_everywhere(&mut self) -> Result<usize, Violation> {
-        let image = Arc::clone(self.truth.newest().expect("a settled cluster has metadata"));
+        let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         self.client.abandon_writes();
         let (before, mut written) = (self.client.written, 0);
         for (key, topic, partition) in partitions(&image) {
@@ -165,7 +165,7 @@ impl World {
         {
             let topic = image.topic_by_id(key.0).expect("the topic exists");
             for id in topic.partition(key.1).expect("partitions are never removed").replicas.iter() {
-                let found = self.registered(image, *id).and_then(|process| process.broker.hosting.value(key, offset));
+                let found = self.registered(image, *id).and_then(|process| process.broker.logs.value(key, offset));
                 if found != Some(value) {
                     return Err(Violation(format!(
                         "node {id} has lost a record of {}-{} at {offset}",
@@ -180,10 +180,10 @@ impl World {
     }
 
     /// Returns the report of a simulation that has ended with `result`, or the violation with the events before it.
-    pub(crate) fn conclude(mut self, result: Result<(), Violation>) -> Result<Report, Violation> {
+    pub(crate) fn conclude(mut self, result: Result<(), Violation>) -> Result<SimulationReport, Violation> {
         result.map_err(|violation| self.explain(&violation))?;
         self.report.duration = self.now;
-        self.report.epochs = self.truth.epochs();
+        self.report.epochs = self.history.epochs();
         self.report.confirmed = self.client.confirmed;
         Ok(self.report)
     }

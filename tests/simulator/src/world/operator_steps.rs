@@ -12,17 +12,17 @@ use record::BrokerId;
 
 use super::health_checks::partitions;
 use crate::client::{any, creation};
-use crate::invariants::unclean_stops::Loss;
+use crate::invariants::unclean_stops::RecordLoss;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, Node, Packet, Request};
-use crate::node::machine::{Machine, Settings, empty_disk};
+use crate::network::packet::{CLIENT, MachineId, Packet, Request};
+use crate::node::machine::{Machine, NodeSettings, empty_disk};
 use crate::node::quorum_membership::{address_of, members};
 use crate::world::World;
 
 /// The time in which a cluster must do what the operator waits for, beside the time in which faults strike.
 const RECOVERY: Duration = Duration::from_secs(25);
 /// The time between two looks of the operator at the cluster.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The topics that all clusters have, with the numbers of their partitions.
 const TOPICS: [(&str, i32); 4] = [("c.plain", 2), ("d.plain", 2), ("c.compacted", 1), ("d.compacted", 1)];
 
@@ -45,7 +45,7 @@ impl World {
             } else if self.now >= deadline {
                 return Err(Violation(format!("after {RECOVERY:?} without faults, {problem}")));
             }
-            self.wait(LOOK)?;
+            self.wait(POLL_INTERVAL)?;
         }
         Ok(())
     }
@@ -58,14 +58,14 @@ impl World {
     ) -> Result<(), Violation> {
         let end = self.now + time;
         while self.now < end {
-            self.wait(LOOK / 4)?;
+            self.wait(POLL_INTERVAL / 4)?;
             check(self).map_err(Violation)?;
         }
         Ok(())
     }
 
     /// Sends the requests that `next` returns to the active controller, until it returns none.
-    pub(crate) fn insist(
+    pub(crate) fn request_until_done(
         &mut self,
         next: impl Fn(&World, &Status) -> Option<ControllerRequest>,
     ) -> Result<(), Violation> {
@@ -79,18 +79,18 @@ impl World {
     }
 
     /// Returns the address of the active controller, and the quorum as that one knows it.
-    pub(crate) fn quorum(&self) -> Option<(Node, Status)> {
+    pub(crate) fn quorum(&self) -> Option<(MachineId, Status)> {
         let of = |node| Some((node, self.machines[&node].process.as_ref()?.controller.as_ref()?.quorum().status()));
         self.active().filter_map(of).max_by_key(|(_, status)| status.epoch)
     }
 
     /// Returns one of the nodes that should run.
-    pub(crate) fn some_node(&self) -> Node {
+    pub(crate) fn some_node(&self) -> MachineId {
         any(&self.rng, self.nodes().into_iter()).expect("a cluster has nodes")
     }
 
     /// Sets up a machine at an address that none has had, and starts its node.
-    pub(crate) fn add(&mut self, disk: SimDisk, settings: Settings) -> Node {
+    pub(crate) fn add(&mut self, disk: SimDisk, settings: NodeSettings) -> MachineId {
         let node = self.machines.last_key_value().map_or(1, |(last, _)| last + 1);
         self.machines.insert(node, Machine::new(disk, Some(settings)));
         self.resume(node);
@@ -98,27 +98,27 @@ impl World {
     }
 
     /// Lets the service manager start a node.
-    pub(crate) fn resume(&mut self, node: Node) {
+    pub(crate) fn resume(&mut self, node: MachineId) {
         self.machine(node).is_off = false;
         self.start_after(Duration::from_millis(self.rng.below(500)), node);
     }
 
     /// Kills a node, which stays down.
-    pub(crate) fn switch_off(&mut self, node: Node) {
+    pub(crate) fn switch_off(&mut self, node: MachineId) {
         self.note(&format!("node {node} is killed"));
         self.machine(node).is_off = true;
         self.kill(node);
     }
 
     /// Stops a node in order or kills it. The node stays down.
-    pub(crate) fn stop(&mut self, node: Node) -> Result<(), Violation> {
+    pub(crate) fn stop(&mut self, node: MachineId) -> Result<(), Violation> {
         if self.rng.below(2) == 0 {
             self.note(&format!("node {node} is stopped in order"));
             self.machine(node).is_off = true;
             self.until(|world| {
                 let now = world.now;
                 let Some(process) = &mut world.machine(node).process else { return Ok(()) };
-                process.broker.life.stop(now);
+                process.broker.lifecycle.stop(now);
                 Err(format!("node {node} doesn't stop"))
             })?;
         }
@@ -127,13 +127,13 @@ impl World {
     }
 
     /// Gives a stopped node another disk.
-    pub(crate) fn change_disk(&mut self, node: Node, disk: SimDisk) {
-        self.note_stop(node, Loss::Any);
+    pub(crate) fn change_disk(&mut self, node: MachineId, disk: SimDisk) {
+        self.note_stop(node, RecordLoss::Any);
         self.machine(node).disk = disk;
     }
 
     /// Gives a stopped node an empty disk, and its old id.
-    pub(crate) fn replace_disk(&mut self, node: Node) {
+    pub(crate) fn replace_disk(&mut self, node: MachineId) {
         self.note(&format!("node {node} gets an empty disk"));
         self.change_disk(node, empty_disk());
         let id = self.machine(node).id;
@@ -141,7 +141,7 @@ impl World {
     }
 
     /// Gives a stopped node one of its snapshots.
-    pub(crate) fn restore_disk(&mut self, node: Node) {
+    pub(crate) fn restore_disk(&mut self, node: MachineId) {
         let snapshots = self.machines[&node].snapshots.iter();
         let (taken_at, snapshot) = any(&self.rng, snapshots).expect("each node of a settled cluster has a snapshot");
         let (event, disk) = (format!("node {node} gets its disk of {taken_at:?}"), snapshot.fork_after_process_crash());
@@ -158,7 +158,7 @@ impl World {
     }
 
     /// Copies the disk of a stopped node to a machine with another address, and starts the node there. Returns the address.
-    pub(crate) fn relocate(&mut self, node: Node) -> Node {
+    pub(crate) fn relocate(&mut self, node: MachineId) -> MachineId {
         let (disk, settings) = (self.machine(node).disk.fork_after_process_crash(), self.settings(node).clone());
         let moved = self.add(disk, settings);
         self.note(&format!("node {node} moves to the address {moved}"));
@@ -168,14 +168,14 @@ impl World {
         let new = self.machine(moved);
         (new.id, new.snapshots) = kept;
         let all = self.machines.values_mut().filter_map(|machine| machine.settings.as_mut());
-        for Settings { join, voters, .. } in all {
+        for NodeSettings { join, voters, .. } in all {
             let named = join.iter_mut().chain(voters.iter_mut().map(|(_, address)| address));
             named.filter(|address| **address == node).for_each(|address| *address = moved);
         }
         moved
     }
 
-    pub(crate) fn settings(&mut self, node: Node) -> &mut Settings {
+    pub(crate) fn settings(&mut self, node: MachineId) -> &mut NodeSettings {
         self.machine(node).settings.as_mut().expect("an operator has set up the node")
     }
 
@@ -191,8 +191,8 @@ impl World {
     }
 
     pub(crate) fn create_topics(&mut self) -> Result<(), Violation> {
-        self.insist(|world, _| {
-            let image = world.truth.newest()?;
+        self.request_until_done(|world, _| {
+            let image = world.history.newest()?;
             let (name, partitions) = TOPICS.into_iter().find(|(name, _)| image.topic(name).is_none())?;
             Some(ControllerRequest::Change(Intent::CreateTopics(creation(&world.rng, name, partitions, 3))))
         })
@@ -200,8 +200,8 @@ impl World {
 
     /// Moves all replicas from the broker `id` to other nodes, as `ottla cluster drain` does.
     pub(crate) fn drain(&mut self, id: BrokerId) -> Result<(), Violation> {
-        self.insist(|world, _| {
-            let image = world.truth.newest()?;
+        self.request_until_done(|world, _| {
+            let image = world.history.newest()?;
             let held: Vec<_> = partitions(image).filter(|(.., partition)| partition.replicas.contains(&id)).collect();
             let resting = held.iter().filter(|(.., partition)| !partition.is_reassigning());
             let moves = resting.filter_map(|(key, topic, partition)| {
@@ -216,7 +216,7 @@ impl World {
 
     /// Waits until the stopped broker `id` is fenced.
     pub(crate) fn until_fenced(&mut self, id: BrokerId) -> Result<(), Violation> {
-        self.until(|world| match world.truth.newest().and_then(|image| image.broker(id)) {
+        self.until(|world| match world.history.newest().and_then(|image| image.broker(id)) {
             Some(broker) if !broker.fenced => Err(format!("the stopped broker {id} is not fenced")),
             _ => Ok(()),
         })
@@ -226,17 +226,17 @@ impl World {
     pub(crate) fn remove(&mut self, id: BrokerId) -> Result<(), Violation> {
         self.until_fenced(id)?;
         // The broker may have got new partitions before it was fenced.
-        while self.truth.newest().is_some_and(|image| image.broker(id).is_some()) {
+        while self.history.newest().is_some_and(|image| image.broker(id).is_some()) {
             self.drain(id)?;
-            self.insist(|world, status| {
-                let image = world.truth.newest()?;
+            self.request_until_done(|world, status| {
+                let image = world.history.newest()?;
                 let is_drained = partitions(image).all(|(.., partition)| !partition.replicas.contains(&id));
                 let unregister = ControllerRequest::Change(Intent::UnregisterBroker(UnregisterBroker { id }));
                 let voter = status.voters.iter().map(|voter| &voter.member).find(|voter| voter.node == id);
                 voter.map(removal).or((is_drained && image.broker(id).is_some()).then_some(unregister))
             })?;
         }
-        self.insist(|_, status| members(status).find(|member| member.node == id).map(removal))
+        self.request_until_done(|_, status| members(status).find(|member| member.node == id).map(removal))
     }
 
     /// Waits until the cluster has recovered without help, and checks what consumers get from each replica.
@@ -253,7 +253,7 @@ impl World {
             false => Ok(()),
         })?;
         self.has_requests = false;
-        self.wait(LOOK)?;
+        self.wait(POLL_INTERVAL)?;
         self.until(|world| is_whole(world).and_then(|()| world.settled()))?;
         self.has_requests = true;
         self.check_consumers()
@@ -263,7 +263,7 @@ impl World {
     fn has_its_voters(&self) -> Result<(), String> {
         let (_, status) = self.quorum().ok_or("no controller is active")?;
         let (nodes, voters) = (self.nodes(), status.voters.iter().map(|voter| &voter.member));
-        let own = |node: &Node| Some(self.machines[node].process.as_ref()?.controller.as_ref()?.quorum().member());
+        let own = |node: &MachineId| Some(self.machines[node].process.as_ref()?.controller.as_ref()?.quorum().member());
         for voter in voters.clone() {
             let runs = nodes.contains(&address_of(voter))
                 && own(&address_of(voter)).is_some_and(|own| MemberId::from(&own) == MemberId::from(voter));
@@ -271,7 +271,8 @@ impl World {
                 return Err(format!("the voter {} doesn't run at the address {}", voter.node, address_of(voter)));
             }
         }
-        let settings = |node: Node| self.machines[&node].settings.as_ref().expect("an operator has set up the node");
+        let settings =
+            |node: MachineId| self.machines[&node].settings.as_ref().expect("an operator has set up the node");
         let named = nodes.iter().map(|node| settings(*node).voters.len()).max().unwrap_or(0);
         let wanted = if nodes.len() < 3 { 1 } else { named.max(3) };
         if status.voters.len() != wanted {

@@ -8,20 +8,20 @@ use record::BrokerId;
 
 use crate::invariants::committed_records::{check_metadata, describe};
 use crate::invariants::violation::Violation;
-use crate::network::packet::Node;
+use crate::network::packet::MachineId;
 use crate::node::process::Process;
 use crate::world::World;
 
 impl World {
     /// Checks the replicas of `node`, and those of all nodes where more records are committed or the metadata have changed.
-    pub(crate) fn check_replicas(&mut self, node: Node) -> Result<(), Violation> {
+    pub(crate) fn check_replicas(&mut self, node: MachineId) -> Result<(), Violation> {
         let process = self.machines.get_mut(&node).and_then(|machine| machine.process.as_mut());
         let Some(process) = process else { return Ok(()) };
-        let hosting = &mut process.broker.hosting;
-        let mut changed = self.committed.check(hosting.id, &mut hosting.watched)?;
-        let Some(image) = self.truth.newest().cloned() else { return Ok(()) };
-        if self.judged.as_ref().is_none_or(|judged| judged.end() != image.end()) {
-            let before = self.judged.replace(Arc::clone(&image));
+        let logs = &mut process.broker.logs;
+        let mut changed = self.committed.check(logs.id, &mut logs.watched)?;
+        let Some(image) = self.history.newest().cloned() else { return Ok(()) };
+        if self.checked.as_ref().is_none_or(|checked| checked.end() != image.end()) {
+            let before = self.checked.replace(Arc::clone(&image));
             check_metadata(before.as_deref(), &image)?;
             let mut stops = std::mem::take(&mut self.stops);
             stops.forget(&image, |id| self.registered(&image, id).is_some());
@@ -58,11 +58,11 @@ impl World {
     pub(crate) fn registered(&self, image: &Image, id: BrokerId) -> Option<&Process> {
         let epoch = image.broker(id)?.epoch;
         let mut processes = self.machines.values().filter_map(|machine| machine.process.as_ref());
-        processes.find(|process| process.broker.id() == id && process.broker.life.epoch() == Some(epoch))
+        processes.find(|process| process.broker.id() == id && process.broker.lifecycle.epoch() == Some(epoch))
     }
 
     /// Returns the open replica of a partition on the registered process of the broker `id`.
     pub(crate) fn replica(&self, image: &Image, id: BrokerId, key: PartitionKey) -> Option<&Arc<Replica>> {
-        self.registered(image, id)?.broker.hosting.replicas.partition(key)
+        self.registered(image, id)?.broker.logs.replicas.partition(key)
     }
 }

@@ -2,9 +2,9 @@
 
 use crate::event::Phase;
 use crate::history::History;
-use crate::partition_facts::{Era, Log, Lookup};
-use crate::sent_records::Sends;
-use crate::{Class, Options, Violation};
+use crate::partition_facts::{PartitionFacts, PowerCutEra, TimestampLookup};
+use crate::sent_records::SentRecords;
+use crate::{Options, Violation, ViolationClass};
 
 /// The special timestamp with which a ListOffsets request looks up the record with the largest timestamp (KIP-734).
 const MAX_TIMESTAMP: i64 = -3;
@@ -20,7 +20,7 @@ pub fn check(history: &mut History, options: &Options) {
             found.extend(log.lookups.iter().filter_map(|lookup| {
                 let (offset, what) = index.wrong(lookup)?;
                 let what = format!("lookup of {}: {what}", lookup.requested);
-                Some(Violation::new(Class::WrongLookup, *partition, offset, 0, what))
+                Some(Violation::new(ViolationClass::WrongLookup, *partition, offset, 0, what))
             }));
         }
     }
@@ -28,17 +28,23 @@ pub fn check(history: &mut History, options: &Options) {
 }
 
 struct TimestampIndex<'a> {
-    log: &'a Log,
-    sends: &'a Sends,
+    log: &'a PartitionFacts,
+    sends: &'a SentRecords,
     start: i64,
     /// For each offset that the partition has at the end of the run, from the log start offset on, the largest timestamp of the
     /// records up to that offset, in ms.
     largest: Vec<i64>,
-    era: Era,
+    era: PowerCutEra,
 }
 
 impl<'a> TimestampIndex<'a> {
-    fn new(log: &'a Log, sends: &'a Sends, start: i64, end: i64, era: Era) -> TimestampIndex<'a> {
+    fn new(
+        log: &'a PartitionFacts,
+        sends: &'a SentRecords,
+        start: i64,
+        end: i64,
+        era: PowerCutEra,
+    ) -> TimestampIndex<'a> {
         let mut index = TimestampIndex { log, sends, start, largest: Vec::new(), era };
         let mut most = i64::MIN;
         for offset in start..end {
@@ -53,7 +59,7 @@ impl<'a> TimestampIndex<'a> {
     }
 
     /// Returns true if the record at `offset` was sent with `acks=all` and acknowledged before the lookup began.
-    fn was_there(&self, offset: i64, lookup: &Lookup) -> bool {
+    fn was_there(&self, offset: i64, lookup: &TimestampLookup) -> bool {
         let sent = self.log.in_final(offset).and_then(|item| self.sends.find(item.value));
         let batch = sent.map(|sent| self.sends.batch_of(sent));
         let is_before = |done_ns: u64| done_ns < lookup.observed.invoked_ns;
@@ -62,7 +68,7 @@ impl<'a> TimestampIndex<'a> {
 
     /// Returns the offset and a description of the error if the response to a lookup by timestamp was wrong; `None` if it was
     /// right.
-    fn wrong(&self, lookup: &Lookup) -> Option<(i64, String)> {
+    fn wrong(&self, lookup: &TimestampLookup) -> Option<(i64, String)> {
         let offset = lookup.observed.offset;
         if lookup.observed.era != self.era || (0..self.start).contains(&offset) {
             return None;
@@ -83,7 +89,7 @@ impl<'a> TimestampIndex<'a> {
             .then(|| (offset, format!("the response has the wrong timestamp {}", lookup.timestamp)))
     }
 
-    fn wrong_largest(&self, offset: i64, lookup: &Lookup) -> Option<(i64, String)> {
+    fn wrong_largest(&self, offset: i64, lookup: &TimestampLookup) -> Option<(i64, String)> {
         let at = usize::try_from(offset - self.start).ok()?;
         let most = self.largest.get(at)?;
         (*most != lookup.timestamp).then(|| {

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use crate::event::Phase;
 use crate::history::History;
-use crate::partition_facts::{FINAL, Log};
-use crate::sent_records::{Batch, Sends};
-use crate::{Class, Options, Violation};
+use crate::partition_facts::{FINAL, PartitionFacts};
+use crate::sent_records::{SentBatch, SentRecords};
+use crate::{Options, Violation, ViolationClass};
 
 /// Checks that no record is stored before one that was already acknowledged when it was sent, and that the records of each
 /// producer are stored in the order in which it sent them. Lost records are left out.
@@ -20,7 +20,7 @@ pub fn check(history: &mut History, options: &Options) {
 }
 
 /// Checks that no record was sent after the acknowledgement of a record with a higher offset. Adds violations to `found`.
-fn real_time(partition: u32, log: &Log, sends: &Sends, found: &mut Vec<Violation>) {
+fn real_time(partition: u32, log: &PartitionFacts, sends: &SentRecords, found: &mut Vec<Violation>) {
     let (mut last_begun, mut of) = (0, 0);
     let mut reached = -1;
     for (offset, item) in log.items().filter(|(_, item)| item.how & FINAL != 0 || log.final_range.is_none()) {
@@ -32,7 +32,7 @@ fn real_time(partition: u32, log: &Log, sends: &Sends, found: &mut Vec<Violation
         let batch = sends.batch_of(sent);
         if batch.outcome == Phase::Ok && batch.done_ns < last_begun {
             let what = format!("acknowledged before {of:#x} was sent, which has a lower offset");
-            found.push(Violation::new(Class::RealTime, partition, offset, item.value, what));
+            found.push(Violation::new(ViolationClass::RealTime, partition, offset, item.value, what));
         }
         if batch.invoked_ns > last_begun {
             (last_begun, of) = (batch.invoked_ns, item.value);
@@ -52,8 +52,9 @@ fn sequences(history: &History, options: &Options, found: &mut Vec<Violation>) {
             continue;
         }
         let (last, missing) = rows.entry((batch.producer.0, batch.producer.1, batch.partition)).or_insert((-1, None));
-        let report =
-            |what: String| Violation::new(Class::SendReordered, batch.partition, place, batch.first_value, what);
+        let report = |what: String| {
+            Violation::new(ViolationClass::SendReordered, batch.partition, place, batch.first_value, what)
+        };
         let complete = log.final_range.is_some_and(|(start, _)| start == 0) && !log.topic_deleted;
         if place < 0 {
             let kept = history.last_era() == 0 && complete && !options.damage.is_in(batch.partition);
@@ -72,14 +73,14 @@ fn sequences(history: &History, options: &Options, found: &mut Vec<Violation>) {
 
 /// Returns the offset at which the log has the first record of `batch`; -1 if the log does not have it. Adds a violation to
 /// `found` if the next records of the batch are not at the next offsets.
-fn place(sends: &Sends, log: &Log, batch: &Batch, found: &mut Vec<Violation>) -> i64 {
+fn place(sends: &SentRecords, log: &PartitionFacts, batch: &SentBatch, found: &mut Vec<Violation>) -> i64 {
     let Some(first) = sends.find(batch.first_value) else { return -1 };
-    for (nth, value) in Sends::values(batch).enumerate() {
+    for (nth, value) in SentRecords::values(batch).enumerate() {
         let Some(sent) = sends.find(value) else { continue };
         let moved = sends.elsewhere.contains_key(&value) || sends.elsewhere.contains_key(&batch.first_value);
         if first.offset >= 0 && sent.offset >= 0 && !moved && sent.offset != first.offset + nth as i64 {
             let what = format!("record {nth} of a batch whose first offset is {}", first.offset);
-            found.push(Violation::new(Class::SendReordered, batch.partition, sent.offset, value, what));
+            found.push(Violation::new(ViolationClass::SendReordered, batch.partition, sent.offset, value, what));
         }
     }
     let is_there = |offset: i64| {

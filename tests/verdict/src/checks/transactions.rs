@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::event::Phase;
 use crate::history::History;
-use crate::partition_facts::{COMMITTED, Log};
-use crate::sent_records::{Batch, Sends};
-use crate::transactions::{Outcome, Processed};
-use crate::{Class, Violation};
+use crate::partition_facts::{COMMITTED, PartitionFacts};
+use crate::sent_records::{SentBatch, SentRecords};
+use crate::transactions::{ProcessedRange, TransactionOutcome};
+use crate::{Violation, ViolationClass};
 
 /// The records of a transaction that consumers of committed records get at the end of the run.
 #[derive(Clone, Copy, Default)]
-struct Visible {
+struct VisibleRecords {
     /// The number of records that belong to the transaction if it counts.
     records: u64,
     visible: u64,
@@ -26,7 +26,8 @@ struct Visible {
 /// held back.
 pub fn check(history: &mut History) {
     let transactions = &history.transactions.0;
-    let committed = transactions.iter().filter(|transaction| transaction.outcome == Outcome::Committed).count();
+    let committed =
+        transactions.iter().filter(|transaction| transaction.outcome == TransactionOutcome::Committed).count();
     let counts = (transactions.len() as u64, committed as u64);
     let all = visible(history);
     let mut found = held_back(history);
@@ -36,9 +37,12 @@ pub fn check(history: &mut History) {
         if visible.visible > 0 {
             let what =
                 format!("consumers get {} of the {} records of its transaction", visible.visible, visible.records);
-            found.push(report(Class::TornTransaction, what));
-        } else if transaction.outcome == Outcome::Committed {
-            found.push(report(Class::LostTransaction, "consumers get nothing of its committed transaction".to_owned()));
+            found.push(report(ViolationClass::TornTransaction, what));
+        } else if transaction.outcome == TransactionOutcome::Committed {
+            found.push(report(
+                ViolationClass::LostTransaction,
+                "consumers get nothing of its committed transaction".to_owned(),
+            ));
         }
     }
     found.extend(offsets(history, &all));
@@ -49,22 +53,22 @@ pub fn check(history: &mut History) {
 }
 
 /// Returns what consumers get of each transaction, in the order of their numbers.
-fn visible(history: &History) -> Vec<Visible> {
-    let mut all = vec![Visible::default(); history.transactions.0.len()];
+fn visible(history: &History) -> Vec<VisibleRecords> {
+    let mut all = vec![VisibleRecords::default(); history.transactions.0.len()];
     for batch in &history.sends.batches {
         let Some(number) = batch.transaction.map(|number| number as usize) else { continue };
         let (outcome, visible) = (history.transactions.0[number].outcome, &mut all[number]);
-        if outcome == Outcome::NotCommitted {
+        if outcome == TransactionOutcome::NotCommitted {
             continue;
         }
         let Some(log) = history.logs.get(&batch.partition).filter(|log| log.final_stable.is_some()) else {
             visible.is_unread = true;
             continue;
         };
-        for value in Sends::values(batch) {
+        for value in SentRecords::values(batch) {
             let is_there = is_committed(&history.sends, log, value);
             // Before a client asks to commit a transaction, its records are acknowledged.
-            if is_there || outcome == Outcome::Committed || batch.outcome == Phase::Ok {
+            if is_there || outcome == TransactionOutcome::Committed || batch.outcome == Phase::Ok {
                 visible.records += 1;
                 visible.visible += u64::from(is_there);
                 let missing = || (!is_there).then(|| missing(&history.sends, batch, value));
@@ -75,13 +79,13 @@ fn visible(history: &History) -> Vec<Visible> {
     all
 }
 
-fn is_committed(sends: &Sends, log: &Log, value: u64) -> bool {
+fn is_committed(sends: &SentRecords, log: &PartitionFacts, value: u64) -> bool {
     let Some(sent) = sends.find(value) else { return false };
     let mut offsets = std::iter::once(sent.offset).chain(sends.elsewhere.get(&value).into_iter().flatten().copied());
     offsets.any(|offset| log.find(offset, value).is_some_and(|item| item.how & COMMITTED != 0))
 }
 
-fn missing(sends: &Sends, batch: &Batch, value: u64) -> (u32, i64, u64) {
+fn missing(sends: &SentRecords, batch: &SentBatch, value: u64) -> (u32, i64, u64) {
     (batch.partition, sends.find(value).map_or(-1, |sent| sent.offset), value)
 }
 
@@ -92,24 +96,24 @@ fn held_back(history: &History) -> Vec<Violation> {
         let (Some(stable), Some((_, end))) = (log.final_stable, log.final_range) else { continue };
         if stable < end {
             let what = format!("the last stable offset is {stable}, but the log ends at {end}");
-            found.push(Violation::new(Class::HeldBack, *partition, stable, 0, what));
+            found.push(Violation::new(ViolationClass::HeldBack, *partition, stable, 0, what));
         }
     }
     found
 }
 
 /// Checks for each group and partition that the committed transactions have processed each record once, up to the committed offset.
-fn offsets(history: &History, all: &[Visible]) -> Vec<Violation> {
-    let mut groups: BTreeMap<(u64, u32), Vec<Processed>> =
+fn offsets(history: &History, all: &[VisibleRecords]) -> Vec<Violation> {
+    let mut groups: BTreeMap<(u64, u32), Vec<ProcessedRange>> =
         history.committed_offsets.keys().map(|of| (*of, Vec::new())).collect();
     let mut unclear = BTreeSet::new();
     for (transaction, visible) in history.transactions.0.iter().zip(all) {
         for processed in &transaction.processed {
             let of = (processed.group, processed.partition);
             match transaction.outcome {
-                Outcome::Committed => groups.entry(of).or_default().push(*processed),
-                Outcome::Unknown if visible.is_unread || visible.records == 0 => _ = unclear.insert(of),
-                Outcome::Unknown if visible.visible > 0 => groups.entry(of).or_default().push(*processed),
+                TransactionOutcome::Committed => groups.entry(of).or_default().push(*processed),
+                TransactionOutcome::Unknown if visible.is_unread || visible.records == 0 => _ = unclear.insert(of),
+                TransactionOutcome::Unknown if visible.visible > 0 => groups.entry(of).or_default().push(*processed),
                 _ => {}
             }
         }
@@ -120,20 +124,20 @@ fn offsets(history: &History, all: &[Visible]) -> Vec<Violation> {
         processed.sort_by_key(|processed| (processed.from, processed.to));
         let report = |class, offset, what| Violation::new(class, partition, offset, 0, what);
         let mut reached = history.logs.get(&partition).and_then(|log| log.final_range).map_or(0, |(start, _)| start);
-        for Processed { from, to, .. } in processed {
+        for ProcessedRange { from, to, .. } in processed {
             if from < reached {
                 let what = format!("two committed transactions of group {group} have processed it");
-                found.push(report(Class::ProcessedTwice, from, what));
+                found.push(report(ViolationClass::ProcessedTwice, from, what));
             } else if from > reached {
                 let what = format!("group {group} went on at {from}, but no committed transaction has processed it");
-                found.push(report(Class::NeverProcessed, reached, what));
+                found.push(report(ViolationClass::NeverProcessed, reached, what));
             }
             reached = to.max(reached);
         }
         let committed = history.committed_offsets.get(&(group, partition)).map(|offset| *offset.max(&0));
         if let Some(offset) = committed.filter(|offset| *offset != reached) {
             let what = format!("group {group} continues there, but its committed transactions end at {reached}");
-            found.push(report(Class::TornTransaction, offset, what));
+            found.push(report(ViolationClass::TornTransaction, offset, what));
         }
     }
     found

@@ -15,7 +15,7 @@ const GROUP: u64 = 7;
 
 /// A history of requests and responses that a test builds event by event. Each event takes a microsecond on its clock.
 #[derive(Default)]
-pub struct History {
+pub struct HistoryBuilder {
     ledgers: BTreeMap<u16, Vec<(Event, Vec<Entry>)>>,
     now_ns: u64,
     operations: u32,
@@ -41,7 +41,7 @@ pub fn run(first_offset: i64, values: &[u64]) -> Vec<Entry> {
     values.iter().enumerate().map(|(nth, value)| entry(first_offset + nth as i64, *value)).collect()
 }
 
-impl History {
+impl HistoryBuilder {
     /// Adds an event to the history of a client, at the next time of the clock. An event of the phase `Invoke` starts a new
     /// operation.
     pub fn event(&mut self, client: u16, mut event: Event, entries: Vec<Entry>) {
