@@ -1,0 +1,41 @@
+//! The test harness, and waits with a deadline.
+//!
+//! A *quick* test needs nothing but Rust, and `cargo test --workspace` runs it. An *extended* test has a [`Mark`], as in
+//! `#[test(long, needs_root)]`, and the script `tests/extended` runs it. No test passes without running: a test of the other
+//! kind, and one that calls [`cannot_run`], is reported as ignored, with the reason.
+//!
+//! A target uses the harness with `harness = false` in its manifest and these lines in its root file:
+//!
+//! ```text
+//! #[macro_use]
+//! extern crate testkit;
+//!
+//! fn main() -> std::process::ExitCode {
+//!     testkit::main()
+//! }
+//! ```
+//!
+//! The first two lines replace `#[test]` in all modules of the target. Each test runs in a process of its own.
+//!
+//! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole name is
+//!   given as the filter runs in any case.
+//! - `CI=true` makes a test fail if it can't run.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stdout,
+    reason = "the harness uses real files and clocks, and prints its report"
+)]
+
+mod registry;
+mod runner;
+mod test_process;
+mod wait;
+
+#[doc(hidden)]
+pub use inventory::submit;
+pub use registry::{Mark, Test};
+pub use runner::main;
+pub use test_process::{cannot_run, require};
+pub use testkit_macros::test;
+pub use wait::{PATIENCE, pass_time, poll, wait_for, wait_until};

@@ -1,0 +1,55 @@
+//! The tests of a program, as the attribute `#[test]` registers them.
+
+/// A registered test.
+pub struct Test {
+    /// The path of the test's function, beginning with the name of the crate.
+    pub path: &'static str,
+    /// The reasons why the test is an extended one; empty for a quick test.
+    pub marks: &'static [Mark],
+    /// The test's function.
+    pub run: fn(),
+}
+
+inventory::collect!(Test);
+
+/// A reason why a test is an extended one.
+#[derive(Clone, Copy)]
+pub enum Mark {
+    /// A campaign, or a test with much data or long waits.
+    Long,
+    /// A test that needs root, for example to mount a filesystem.
+    NeedsRoot,
+    /// A test that needs foreign clients or tools.
+    NeedsTools,
+    /// A test that needs an optimized build.
+    NeedsOptimized,
+}
+
+impl Test {
+    /// Returns all tests of this program, ordered by name.
+    pub(crate) fn all() -> Vec<&'static Test> {
+        let mut tests: Vec<&Test> = inventory::iter::<Test>.into_iter().collect();
+        tests.sort_by_key(|test| test.path);
+        tests
+    }
+
+    /// Returns the path without the name of the crate, as Rust's own harness shows it.
+    pub(crate) fn name(&self) -> &'static str {
+        self.path.split_once("::").map_or(self.path, |(_, name)| name)
+    }
+
+    pub(crate) fn is_extended(&self) -> bool {
+        !self.marks.is_empty()
+    }
+}
+
+impl Mark {
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Mark::Long => "takes long",
+            Mark::NeedsRoot => "needs root",
+            Mark::NeedsTools => "needs foreign tools",
+            Mark::NeedsOptimized => "needs an optimized build",
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! The main function of a test program: selects the tests, runs each in a process of its own, and reports the results.
+
+use std::env;
+use std::process::ExitCode;
+use std::sync::{Mutex, PoisonError};
+
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
+
+use crate::registry::Test;
+use crate::test_process::{self, Outcome};
+
+/// The selected tests that could not run on this machine, each with its reason.
+static UNABLE: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Runs the tests of this program. Takes the arguments of Rust's own harness, with at most one filter.
+pub fn main() -> ExitCode {
+    if let Some(code) = test_process::run_if_child() {
+        return code;
+    }
+    let mut arguments = Arguments::from_args();
+    let threads = || env::var("RUST_TEST_THREADS").ok()?.parse().ok();
+    arguments.test_threads = arguments.test_threads.or_else(threads);
+    let tests = Test::all();
+    assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
+    let suite = Suite::from_environment();
+    let trials = tests.into_iter().map(|test| trial(test, suite, &arguments)).collect();
+    let conclusion = libtest_mimic::run(&arguments, trials);
+    let unable = UNABLE.lock().unwrap_or_else(PoisonError::into_inner);
+    if !unable.is_empty() {
+        println!("not run, because they can't run here:\n{}\n", unable.join("\n"));
+    }
+    conclusion.exit_code()
+}
+
+/// The kinds of tests that run.
+#[derive(Clone, Copy)]
+enum Suite {
+    Quick,
+    Extended,
+    All,
+}
+
+impl Suite {
+    fn from_environment() -> Suite {
+        match env::var("OTTLA_SUITE").unwrap_or_default().as_str() {
+            "" | "quick" => Suite::Quick,
+            "extended" => Suite::Extended,
+            "all" => Suite::All,
+            other => panic!("OTTLA_SUITE must be `quick`, `extended` or `all`, not `{other}`"),
+        }
+    }
+
+    /// Returns the reason why `test` is no part of this suite; `None` if it is.
+    fn excludes(self, test: &Test) -> Option<String> {
+        match self {
+            Suite::Quick if test.is_extended() => {
+                let marks: Vec<&str> = test.marks.iter().map(|mark| mark.text()).collect();
+                Some(format!("{}; tests/extended runs it", marks.join(", ")))
+            }
+            Suite::Extended if !test.is_extended() => Some("cargo test runs it".to_owned()),
+            _ => None,
+        }
+    }
+}
+
+fn trial(test: &'static Test, suite: Suite, arguments: &Arguments) -> Trial {
+    let is_named = arguments.filter.as_ref().is_some_and(|filter| test.path.ends_with(&format!("::{filter}")));
+    let excluded = suite.excludes(test).filter(|_| !is_named);
+    let captures = !arguments.nocapture;
+    Trial::ignorable_test(test.name(), move || match excluded {
+        Some(reason) => Ok(not_run(&reason)),
+        None => run(test, captures),
+    })
+}
+
+fn run(test: &Test, captures: bool) -> Result<Completion, Failed> {
+    match test_process::spawn(test, captures)? {
+        Outcome::Passed => Ok(Completion::Completed),
+        Outcome::Failed { output } => Err(output.into()),
+        Outcome::CannotRun { reason } if env::var("CI").as_deref() == Ok("true") => {
+            Err(format!("with CI=true every test must run, and this one can't: {reason}").into())
+        }
+        Outcome::CannotRun { reason } => {
+            UNABLE.lock().unwrap_or_else(PoisonError::into_inner).push(format!("    {}: {reason}", test.name()));
+            Ok(not_run(&reason))
+        }
+    }
+}
+
+fn not_run(reason: &str) -> Completion {
+    Completion::ignored_with(format!("not run: {reason}"))
+}
