@@ -4,11 +4,11 @@
 //! broker as `harness`.
 
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
-#[path = "../../tests/e2e/batch.rs"]
+#[path = "../../tests/e2e/support/batch.rs"]
 pub mod batch;
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
-#[path = "../../tests/e2e/calls.rs"]
+#[path = "../../tests/e2e/support/calls.rs"]
 pub mod calls;
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
-#[path = "../../tests/e2e/raw.rs"]
+#[path = "../../tests/e2e/support/raw.rs"]
 pub mod raw;

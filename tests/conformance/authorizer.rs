@@ -79,7 +79,7 @@ fn decisions(sets: &[Set], allows_without_acl: bool) -> Option<Vec<(bool, String
     let class = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let super_users = format!("super.users={SUPER_USER};User:ANONYMOUS");
     let without_acl = format!("allow.everyone.if.no.acl.found={allows_without_acl}");
-    let broker = Broker::own(&["--set", class, "--set", &super_users, "--set", &without_acl])?;
+    let broker = Broker::own(&["--set", class, "--set", &super_users, "--set", &without_acl]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     Some(runtime.block_on(async {
         let admin = Client::connect(broker.bootstrap()).await.unwrap().admin();

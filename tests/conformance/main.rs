@@ -20,15 +20,15 @@
 )]
 
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/batch.rs"]
+#[path = "../e2e/support/batch.rs"]
 mod batch;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/harness.rs"]
+#[path = "../e2e/support/harness.rs"]
 mod harness;
-#[path = "../e2e/random.rs"]
+#[path = "../e2e/support/random.rs"]
 mod random;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/raw.rs"]
+#[path = "../e2e/support/raw.rs"]
 mod raw;
 
 mod apache_kafka;
@@ -57,7 +57,7 @@ const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conform
 /// use a broker that already runs.
 fn ottla() -> Option<harness::Broker> {
     let listeners = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
-    harness::Broker::own(&["--config", SETTINGS, "--set", listeners])
+    Some(harness::Broker::own(&["--config", SETTINGS, "--set", listeners]))
 }
 
 #[test]

@@ -41,7 +41,7 @@ impl ThreeNodes {
                 .map(String::as_str)
                 .chain(["ottla.auto.min.insync.replicas=false"])
                 .flat_map(|setting| ["--set", setting]);
-            Broker::own(&["--config", common].into_iter().chain(own).collect::<Vec<_>>())
+            Some(Broker::own(&["--config", common].into_iter().chain(own).collect::<Vec<_>>()))
         };
         thread::scope(|scope| {
             let starting: Vec<_> = self.settings().map(|(_, own)| scope.spawn(move || start(own))).collect();

@@ -11,7 +11,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
 use verdict::{Kind, Phase};
 
-use crate::harness::{OTTLA, PATIENCE, exits_in_time, lines_of, pid_of};
+use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of};
 use crate::recorder::{Desk, Pen};
 
 /// The client number under which the test itself records the starts, kills and power cuts of the broker.
@@ -163,7 +163,7 @@ impl Node {
     }
 
     fn command(&self, wrapper: &[String]) -> Command {
-        let mut words = wrapper.iter().cloned().chain([OTTLA.to_owned()]);
+        let mut words = wrapper.iter().cloned().chain([ottla_binary().to_owned()]);
         let mut command = Command::new(words.next().expect("the binary at least"));
         command.args(words).args(["serve", "--listen", "127.0.0.1:0", "--data"]).arg(&self.data).args(&self.options);
         let stderr = File::options().create(true).append(true).open(&self.stderr).unwrap();

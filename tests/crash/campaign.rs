@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::harness::OTTLA;
+use crate::harness::ottla_binary;
 use verdict::{Ledger, Options, Verdict, judge};
 
 /// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or `in_ci` if that isn't set.
@@ -16,7 +16,7 @@ pub fn cycles(in_ci: usize) -> usize {
 
 /// Returns whether the broker has the option `--durable`, with which it syncs records before it acknowledges them.
 pub fn has_durable() -> bool {
-    let help = Command::new(OTTLA).args(["serve", "--help"]).output().unwrap();
+    let help = Command::new(ottla_binary()).args(["serve", "--help"]).output().unwrap();
     String::from_utf8_lossy(&help.stdout).contains("--durable")
 }
 

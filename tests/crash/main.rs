@@ -13,16 +13,16 @@
 )]
 
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/batch.rs"]
+#[path = "../e2e/support/batch.rs"]
 mod batch;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/calls.rs"]
+#[path = "../e2e/support/calls.rs"]
 mod calls;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/harness.rs"]
+#[path = "../e2e/support/harness.rs"]
 mod harness;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
-#[path = "../e2e/raw.rs"]
+#[path = "../e2e/support/raw.rs"]
 mod raw;
 
 mod bit_flips;
@@ -35,7 +35,7 @@ mod loop_filesystem;
 mod planted_violations;
 mod power_cuts;
 mod process_kills;
-#[path = "../e2e/random.rs"]
+#[path = "../e2e/support/random.rs"]
 mod random;
 mod recorder;
 mod syscall_errors;

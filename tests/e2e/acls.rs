@@ -30,7 +30,7 @@ fn acl(broker: &Broker, args: &[&str]) -> String {
 
 #[test]
 fn a_rule_decides_until_it_is_removed() {
-    let Some(mut broker) = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
     Connection::open(&broker).create_topic("orders", 1);
     let elsewhere = ["--user", "*", "--deny", "--do", "write", "--topic", "orders", "--host", "10.0.0.0/8"];
     acl(&broker, &[&["add"], &elsewhere[..]].concat());
@@ -77,7 +77,7 @@ fn a_node_without_the_setting_does_not_start(broker: &mut Broker) {
 
 #[test]
 fn the_rights_to_a_topic_include_neither_its_transactions_nor_its_replicas() {
-    let Some(broker) = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("orders", 1);
     acl(&broker, &["add", "--user", "ANONYMOUS", "--deny", "--do", "write", "--transactional-id", "till"]);
@@ -101,7 +101,7 @@ fn the_rights_to_a_topic_include_neither_its_transactions_nor_its_replicas() {
 /// Apache Kafka's clients don't send such rules, but filters may have these values.
 #[test]
 fn a_rule_for_anything_or_nothing_is_invalid() {
-    let Some(broker) = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", AUTHORIZER, "--set", OPEN]) else { return };
     let good = AclCreation::default()
         .with_resource_type(2)
         .with_resource_name(StrBytes::from_static_str("orders"))
@@ -131,7 +131,7 @@ fn a_rule_for_anything_or_nothing_is_invalid() {
 fn kafkas_tool_changes_the_rules() {
     let listeners = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
     let settings = [AUTHORIZER, OPEN, listeners, "controller.listener.names=CONTROLLER"];
-    let Some(broker) = Broker::own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
+    let Some(broker) = Broker::try_own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
     let ready = broker.ready_line().to_owned();
     let controller = ready.split(", ").nth(1).expect("the address of the second listener");
     let tool = |args: &[&str]| {
@@ -150,7 +150,8 @@ fn kafkas_tool_changes_the_rules() {
 
 #[test]
 fn super_users_with_commas_get_a_warning() {
-    let Some(broker) = Broker::own(&["--set", AUTHORIZER, "--set", "super.users=User:a, User:b;User:CN=c,O=d"]) else {
+    let Some(broker) = Broker::try_own(&["--set", AUTHORIZER, "--set", "super.users=User:a, User:b;User:CN=c,O=d"])
+    else {
         return;
     };
     assert_eq!(broker.stderr().matches("is one principal").count(), 1, "{}", broker.stderr());

@@ -50,7 +50,7 @@ fn logins_refusals_and_changes_are_written_down_without_secrets() {
     let settings = settings(&log);
     let options = settings.iter().flat_map(|setting| ["--set", setting]);
     let login = ["--login", "--as", ADMIN, "--password-file", admin.to_str().unwrap()];
-    let Some(mut broker) = Broker::own(&options.chain(login).collect::<Vec<_>>()) else { return };
+    let Some(mut broker) = Broker::try_own(&options.chain(login).collect::<Vec<_>>()) else { return };
     let ottla = |user: (&str, &str), words: &[&str], input: &str| {
         run(&mut ottla_as(user, &broker, words), input.as_bytes()).status.code()
     };
@@ -80,7 +80,7 @@ fn a_change_names_the_user_rule_quota_or_topic() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
     let settings = ["--set", &setting(&log), "--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"];
-    let Some(mut broker) = Broker::own(&settings) else { return };
+    let Some(mut broker) = Broker::try_own(&settings) else { return };
     let rule = "allow User:alice read on topic `orders` from any host";
     for (words, is_accepted) in [
         ("user add alice", true),
@@ -120,7 +120,7 @@ fn a_change_names_the_user_rule_quota_or_topic() {
 fn lines_go_to_a_new_file_after_the_old_one_was_moved() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
-    let Some(mut broker) = Broker::own(&["--set", &setting(&log)]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", &setting(&log)]) else { return };
     output_of(&mut ottla(&broker, &["topic", "create", "before"]), b"");
     std::fs::rename(&log, home.path().join("moved")).unwrap();
     output_of(&mut ottla(&broker, &["topic", "create", "after"]), b"");
@@ -133,7 +133,7 @@ fn lines_go_to_a_new_file_after_the_old_one_was_moved() {
 fn a_client_without_rights_leaves_one_line_for_a_request_with_many_names() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
-    let Some(mut broker) = Broker::own(&["--set", &setting(&log), "--set", AUTHORIZER]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", &setting(&log), "--set", AUTHORIZER]) else { return };
     let topics =
         (0..10_000).map(|number| MetadataRequestTopic::default().with_name(Some(topic_name(&format!("t{number}")))));
     Connection::open(&broker).call(12, &MetadataRequest::default().with_topics(Some(topics.collect())));
@@ -149,7 +149,7 @@ fn a_client_without_rights_leaves_one_line_for_a_request_with_many_names() {
 fn an_administrator_who_ends_a_hanging_transaction_is_written_down() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
-    let Some(mut broker) = Broker::own(&["--set", &setting(&log)]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", &setting(&log)]) else { return };
     let topic = WritableTxnMarkerTopic::default().with_name(topic_name("orders")).with_partition_indexes(vec![0]);
     let marker = WritableTxnMarker::default().with_topics(vec![topic]);
     Connection::open(&broker).call(1, &WriteTxnMarkersRequest::default().with_markers(vec![marker]));
@@ -184,8 +184,8 @@ fn all_nodes_write_their_lines_to_the_topic() {
     let login = ["--login", "--as", ADMIN, "--password-file", admin.to_str().unwrap()];
     let settings = ["ottla.audit.topic=audit", AUTHORIZER, &users].map(|setting| ["--set", setting]).concat();
     let options = [&login[..], &settings].concat();
-    let Some(first) = Broker::own(&options) else { return };
-    let second = Broker::own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
+    let Some(first) = Broker::try_own(&options) else { return };
+    let second = Broker::try_own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
     let mut nodes = [first, second];
     for (at, node) in nodes.iter().enumerate() {
         let refused = run(&mut ottla_as((&format!("eve{at}"), "wrong"), node, &["topic", "list"]), b"");
@@ -210,7 +210,9 @@ fn the_last_lines_get_into_the_topic_when_a_node_stops() {
     let home = tempfile::tempdir().unwrap();
     let admin = password_file(home.path(), "admin", ADMIN_PASSWORD);
     let login = ["--login", "--as", ADMIN, "--password-file", admin.to_str().unwrap()];
-    let Some(mut broker) = Broker::own(&[&login[..], &["--set", "ottla.audit.topic=audit"]].concat()) else { return };
+    let Some(mut broker) = Broker::try_own(&[&login[..], &["--set", "ottla.audit.topic=audit"]].concat()) else {
+        return;
+    };
     let ottla = |broker: &Broker, words: &[&str]| output_of(&mut ottla_as((ADMIN, ADMIN_PASSWORD), broker, words), b"");
     ottla(&broker, &["topic", "create", "orders"]);
     assert!(broker.stop().success());

@@ -10,7 +10,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-use crate::harness::{Broker, OTTLA, unique, unused_address};
+use crate::harness::{Broker, ottla_binary, unique, unused_address};
 use crate::tools::{output_of, run};
 
 #[test]
@@ -85,7 +85,7 @@ fn exit_codes_name_the_kind_of_failure() {
 #[test]
 fn an_unreachable_broker_is_reported_with_a_hint() {
     let closed = unused_address();
-    let Output { status, stderr, .. } = run(Command::new(OTTLA).args(["topic", "list", "-b", &closed]), b"");
+    let Output { status, stderr, .. } = run(Command::new(ottla_binary()).args(["topic", "list", "-b", &closed]), b"");
     let printed = String::from_utf8(stderr).unwrap();
     assert_eq!(status.code(), Some(3), "{printed}");
     assert!(printed.contains(&closed) && printed.contains("ottla serve"), "{printed}");
@@ -93,13 +93,13 @@ fn an_unreachable_broker_is_reported_with_a_hint() {
 
 #[test]
 fn ctrl_c_stops_the_broker_with_success() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     assert!(broker.stop().success());
 }
 
 /// Returns the command `ottla` with `args`, followed by `--bootstrap` and the address of `broker`.
 pub fn ottla(broker: &Broker, args: &[&str]) -> Command {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(args).args(["--bootstrap", broker.bootstrap()]);
     command
 }

@@ -90,7 +90,7 @@ fn groups_are_listed_described_and_deleted() {
 
 #[test]
 fn explain_lists_the_events_of_a_group() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let (topic, group) = prepared(&broker);
     output(&broker, &["consume", &topic, "--group", &group]);
     let reported = lines(&broker, &["group", "explain", &group]);

@@ -53,10 +53,10 @@ fn broker_ids(cluster: &Value) -> Vec<i64> {
 
 /// Starts `count` nodes one after the other. The first founds the cluster, and the others join it with one option.
 pub fn cluster_of(count: usize) -> Option<Vec<Broker>> {
-    let mut nodes = vec![Broker::own(&[])?];
+    let mut nodes = vec![Broker::try_own(&[])?];
     while nodes.len() < count {
         let first = nodes[0].bootstrap().to_owned();
-        nodes.push(Broker::own(&["--join", &first])?);
+        nodes.push(Broker::try_own(&["--join", &first])?);
     }
     Some(nodes)
 }

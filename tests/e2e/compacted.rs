@@ -55,7 +55,7 @@ fn old_record(key: &str) -> Vec<u8> {
 
 #[test]
 fn only_a_policy_with_delete_removes_old_records() {
-    let Some(mut broker) = Broker::own(&EAGER) else { return };
+    let Some(mut broker) = Broker::try_own(&EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = |policy: &'static str| {
         let settings: Vec<_> = SETTINGS.iter().copied().chain([("cleanup.policy", policy)]).collect();
@@ -171,7 +171,7 @@ fn old_records_are_compacted_within_the_budget_and_the_progress_is_shown() {
 
 #[test]
 fn every_client_reads_the_last_record_of_each_key_of_a_compacted_topic() {
-    let Some(mut broker) = Broker::own(&CLEANING) else { return };
+    let Some(mut broker) = Broker::try_own(&CLEANING) else { return };
     let mut connection = Connection::open(&broker);
     let mut topics = Vec::new();
     for codec in ["producer", "gzip", "snappy", "lz4", "zstd"] {
@@ -247,7 +247,7 @@ fn the_offsets_of_groups_are_compacted_and_survive_a_restart() {
     let settings = ["offsets.topic.num.partitions=1", "offsets.topic.segment.bytes=1048576"];
     let options: Vec<&str> =
         CLEANING.into_iter().chain(settings.into_iter().flat_map(|setting| ["--set", setting])).collect();
-    let Some(mut broker) = Broker::own(&options) else { return };
+    let Some(mut broker) = Broker::try_own(&options) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("read");
     connection.create_topic(&topic, 4);

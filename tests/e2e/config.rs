@@ -15,14 +15,14 @@ use crate::tools::{output_of, run};
 
 #[test]
 fn an_unknown_key_is_reported_and_the_broker_starts() {
-    let Some(broker) = Broker::own(&["--set", "no.such.key=1"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "no.such.key=1"]) else { return };
     assert!(broker.stderr().contains("no.such.key"), "{}", broker.stderr());
     assert!(!Connection::open(&broker).api_versions().is_empty());
 }
 
 #[test]
 fn a_key_without_effect_is_reported() {
-    let Some(broker) = Broker::own(&["--set", "num.io.threads=8"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "num.io.threads=8"]) else { return };
     assert!(broker.stderr().contains("num.io.threads"), "{}", broker.stderr());
 }
 
@@ -32,7 +32,7 @@ fn the_command_line_overrides_the_config_file() {
     let file = home.path().join("server.properties");
     fs::write(&file, "# A comment.\nnum.partitions=3\nauto.create.topics.enable = false\nno.such.key=1\n").unwrap();
     let options = ["--config", file.to_str().unwrap(), "--set", "num.partitions=5"];
-    let Some(broker) = Broker::own(&options) else { return };
+    let Some(broker) = Broker::try_own(&options) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("by-default", -1);
     assert_eq!(connection.latest_offset("by-default", 4), Ok(0));
@@ -87,7 +87,7 @@ fn each_listener_advertises_its_own_address_and_serves() {
 
 #[test]
 fn one_data_directory_serves_one_broker() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let second = run(&mut serve(&broker.data_dir(), &["--listen", "127.0.0.1:0"]), b"");
     assert!(!second.status.success());
     let output = String::from_utf8_lossy(&second.stderr);
@@ -96,7 +96,7 @@ fn one_data_directory_serves_one_broker() {
 
 #[test]
 fn a_port_in_use_is_reported() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let home = tempfile::tempdir().unwrap();
     let second = run(&mut serve(home.path(), &["--listen", broker.bootstrap()]), b"");
     assert!(!second.status.success());
@@ -120,7 +120,7 @@ fn refuses(options: &[&str], named: &str) -> String {
 fn zookeeper_does_not_found_a_cluster_but_one_that_exists_starts() {
     let set = ["--set", "zookeeper.connect=zk:2181"];
     refuses(&[&set[..], &["--listen", "127.0.0.1:0"]].concat(), "controller.quorum.bootstrap.servers=HOST1:PORT");
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     broker.stop();
     broker.set_options(set.map(str::to_owned).to_vec());
     broker.start_again();
@@ -129,7 +129,7 @@ fn zookeeper_does_not_found_a_cluster_but_one_that_exists_starts() {
 
 #[test]
 fn configs_that_no_listener_uses_are_stored() {
-    let Some(broker) = Broker::own(&["--tls"]) else { return };
+    let Some(broker) = Broker::try_own(&["--tls"]) else { return };
     let ca = broker.data_dir().join("tls/ca.pem");
     let alter =
         |config| run(ottla(&broker, &["config", "alter", "--broker", "1", "--set", config]).arg("--ca").arg(&ca), b"");
@@ -138,7 +138,7 @@ fn configs_that_no_listener_uses_are_stored() {
     }
     let refused = String::from_utf8(alter("listener.name.plaintext.ssl.client.auth=required").stderr).unwrap();
     assert!(refused.contains("can only be changed at startup"), "{refused}");
-    let Some(plain) = Broker::own(&[]) else { return };
+    let Some(plain) = Broker::try_own(&[]) else { return };
     let store = "listener.name.plaintext.ssl.keystore.location=/none";
     output_of(&mut ottla(&plain, &["config", "alter", "--broker", "1", "--set", store]), b"");
 }

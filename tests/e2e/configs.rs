@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use serde_json::Value;
 
-use crate::harness::{Broker, OTTLA, unique};
+use crate::harness::{Broker, ottla_binary, unique};
 use crate::raw::{Connection, error_name};
 use crate::tools::{output_of, run};
 
@@ -167,7 +167,7 @@ fn missing_and_invalid_resources_get_kafkas_errors() {
 /// many gigabytes.
 #[test]
 fn repeated_resources_are_refused_once_the_response_is_large() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let topic = unique("described-again");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -184,7 +184,7 @@ fn repeated_resources_are_refused_once_the_response_is_large() {
 
 #[test]
 fn a_config_is_set_and_deleted_and_survives_a_restart() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let topic = unique("altered");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -297,7 +297,7 @@ fn alter_configs_replaces_all_configs_of_a_topic() {
 /// broker configs (KIP-226).
 #[test]
 fn a_brokers_dynamic_config_is_the_default_of_its_topics() {
-    let Some(broker) = Broker::own(&["--set", "log.segment.bytes=2000000", "--set", "no.such.key=s3cret"]) else {
+    let Some(broker) = Broker::try_own(&["--set", "log.segment.bytes=2000000", "--set", "no.such.key=s3cret"]) else {
         return;
     };
     let topic = unique("defaults");
@@ -330,7 +330,7 @@ fn the_command_line_alters_and_describes_configs() {
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
     let ottla = |args: &[&str]| {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(["topic"]).args(args).args(["--bootstrap", broker.bootstrap()]);
         command
     };
@@ -351,7 +351,7 @@ fn the_command_line_alters_and_describes_configs() {
 
 #[test]
 fn groups_and_client_metrics_have_configs_that_survive_a_restart() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let resources = [(GROUP, "g", "consumer.session.timeout.ms", "46000"), (CLIENT_METRICS, "m", "interval.ms", "100")];
     for (resource_type, name, key, value) in resources {
@@ -371,7 +371,7 @@ fn groups_and_client_metrics_have_configs_that_survive_a_restart() {
 
 #[test]
 fn documentation_is_returned_on_request() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let id = connection.broker_id();
     let resource = DescribeConfigsResource::default().with_resource_type(BROKER).with_resource_name(text(&id));

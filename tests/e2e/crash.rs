@@ -22,7 +22,7 @@ const MAX_MICROS_BEFORE_KILL: u64 = 2_000;
 
 #[test]
 fn every_record_is_there_once_after_twenty_kills_under_load() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let seed = seed();
     eprintln!("seed {seed}: OTTLA_SEED={seed} repeats the choices of this run");
     let mut random = Random(seed);

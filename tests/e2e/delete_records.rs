@@ -6,7 +6,7 @@ use kafka_protocol::messages::{DeleteRecordsRequest, FindCoordinatorRequest};
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
-use crate::harness::{Broker, OTTLA, unique};
+use crate::harness::{Broker, ottla_binary, unique};
 use crate::raw::{Connection, error_name};
 use crate::tools::{output_of, run};
 use std::process::Command;
@@ -126,7 +126,7 @@ fn clients_neither_write_nor_delete_records_of_internal_topics() {
 
 #[test]
 fn the_log_start_offset_survives_kill_9_and_a_clean_stop() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let topic = unique("kept");
     Connection::open(&broker).create_topic(&topic, 1);
     Connection::open(&broker).produce_pairs(&topic, 3);
@@ -148,7 +148,7 @@ fn the_command_line_deletes_records_and_prints_the_log_start_offset() {
     connection.create_topic(&topic, 1);
     connection.produce_pairs(&topic, 2);
     let ottla = |before: &str| {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(["topic", "delete-records", &topic, "--partition", "0", "--before", before, "--json"]);
         command.args(["--bootstrap", broker.bootstrap()]);
         command

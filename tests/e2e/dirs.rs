@@ -22,7 +22,7 @@ use kafka_protocol::protocol::StrBytes;
 use crate::admin::tool;
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
-use crate::harness::{Broker, OTTLA, unique};
+use crate::harness::{Broker, ottla_binary, unique};
 use crate::raw::{Connection, error_name};
 use crate::storm::delete_topic;
 use crate::tools::run;
@@ -33,7 +33,7 @@ const OTHER: &str = "other";
 /// Starts a broker with two log directories and more `options`. Returns `None` if the tests run against the running broker that
 /// `OTTLA_TEST_BOOTSTRAP` names.
 fn two(options: &[&str]) -> Option<Broker> {
-    Broker::with_dirs(&[OTHER], options)
+    Broker::try_with_dirs(&[OTHER], options)
 }
 
 /// Returns the path of the broker's second log directory.
@@ -234,7 +234,7 @@ fn the_doctor_examines_every_directory() {
     let Some(mut broker) = two(&[]) else { return };
     assert!(broker.stop().success());
     let doctor = |second: &Path| {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(["doctor", "--listen", "127.0.0.1:0", "--data"]).arg(broker.data_dir()).arg("--data").arg(second);
         let ended = run(&mut command, b"");
         (ended.status.success(), String::from_utf8(ended.stdout).unwrap())

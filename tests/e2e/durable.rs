@@ -18,7 +18,7 @@ fn small_batch() -> Vec<u8> {
 /// Returns the broker, the topic's name and a connection, or `None` if strace doesn't work or the tests use a broker that runs
 /// elsewhere.
 fn warm_broker(options: &[&str]) -> Option<(Broker, String, Connection)> {
-    let broker = strace_works().then(|| Broker::own(options)).flatten()?;
+    let broker = strace_works().then(|| Broker::try_own(options)).flatten()?;
     let topic = unique("durable");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -82,7 +82,7 @@ fn one_sync_serves_the_batches_of_many_producers() {
 
 #[test]
 fn pipelined_requests_are_answered_in_order_although_some_wait_for_a_flush() {
-    let Some(broker) = Broker::own(&["--durable"]) else { return };
+    let Some(broker) = Broker::try_own(&["--durable"]) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("pipelined");
     connection.create_topic(&topic, 1);
@@ -108,7 +108,7 @@ fn pipelined_requests_are_answered_in_order_although_some_wait_for_a_flush() {
 
 #[test]
 fn a_fetch_after_a_produce_that_waits_for_its_flush_returns_the_records() {
-    let Some(broker) = Broker::own(&["--durable"]) else { return };
+    let Some(broker) = Broker::try_own(&["--durable"]) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("behind");
     connection.create_topic(&topic, 1);
@@ -143,7 +143,7 @@ fn the_ready_line_names_the_durability_mode() {
         (&["--set", "log.flush.interval.messages=100"][..], "durability: flush every 100 messages"),
         (&[][..], "durability: page cache"),
     ] {
-        let Some(broker) = Broker::own(options) else { return };
+        let Some(broker) = Broker::try_own(options) else { return };
         assert!(broker.ready_line().contains(output), "{}", broker.ready_line());
     }
 }

@@ -36,7 +36,7 @@ struct Scene {
 
 impl Scene {
     fn start() -> Option<Scene> {
-        let broker = Broker::own(&[])?;
+        let broker = Broker::try_own(&[])?;
         let neighbour = Neighbour::start(&broker);
         Some(Scene { broker, neighbour })
     }

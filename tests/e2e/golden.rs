@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use crate::batch::crc32c;
-use crate::harness::{Broker, OTTLA, serve};
+use crate::harness::{Broker, ottla_binary, serve};
 use crate::tools::{available, output_of, python, run};
 
 /// The names of the topics from Apache Kafka whose records are compared. The tests of crate `storage` cover logs that begin above
@@ -47,10 +47,10 @@ fn partitions_of_kafka_are_served_after_a_kill() {
 /// Replaces the files of Ottla's partitions by those of Apache Kafka, and checks that consumers get the records that Kafka's own
 /// consumer got. Before the broker starts, `as_if` can change the files, for example as if Kafka had been killed.
 fn serves(as_if: impl FnOnce(&Broker)) {
-    let Some(mut broker) = Broker::own(&["--set", "log.retention.ms=-1"]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", "log.retention.ms=-1"]) else { return };
     for topic in TOPICS {
         let create = ["topic", "create", topic, "--partitions", "1", "--bootstrap"];
-        assert!(Command::new(OTTLA).args(create).arg(broker.bootstrap()).status().unwrap().success());
+        assert!(Command::new(ottla_binary()).args(create).arg(broker.bootstrap()).status().unwrap().success());
     }
     broker.stop();
     TOPICS.iter().for_each(|topic| adopt(&broker, topic));

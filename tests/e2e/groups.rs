@@ -27,7 +27,7 @@ const AT_ONCE: [&str; 2] = ["--set", "group.initial.rebalance.delay.ms=0"];
 /// Starts a broker with `topic`, which has four partitions. Returns `None` if the tests run against the running broker that
 /// `OTTLA_TEST_BOOTSTRAP` names.
 fn broker(topic: &str) -> Option<Broker> {
-    let broker = Broker::own(&AT_ONCE)?;
+    let broker = Broker::try_own(&AT_ONCE)?;
     Connection::open(&broker).create_topic(topic, 4);
     Some(broker)
 }
@@ -50,7 +50,7 @@ pub fn find_coordinator(connection: &mut Connection, group: &str) -> i32 {
 
 #[test]
 fn the_first_find_coordinator_creates_the_offsets_topic() {
-    let Some(broker) = Broker::own(&["--set", "offsets.topic.num.partitions=3"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "offsets.topic.num.partitions=3"]) else { return };
     let mut connection = Connection::open(&broker);
     assert!(connection.topics().is_empty());
     let old = connection.call(0, &FindCoordinatorRequest::default().with_key(text("g")));
@@ -293,7 +293,7 @@ fn groups_are_filtered_by_state_and_type() {
 
 #[test]
 fn a_client_can_create_the_offsets_topic() {
-    let Some(broker) = Broker::own(&AT_ONCE) else { return };
+    let Some(broker) = Broker::try_own(&AT_ONCE) else { return };
     let mut connection = Connection::open(&broker);
     let created = |connection: &mut Connection, name: &str| {
         let config =

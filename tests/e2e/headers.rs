@@ -48,7 +48,7 @@ fn connect_as(broker: &Broker, software: &'static str) -> Connection {
 
 #[test]
 fn the_largest_timestamp_is_taken_from_the_records() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     for codec in COMPRESSED {
         let right = codecs::encoded(codec, &batch::encode(Identity::NONE, &records()));
         let time = batch::max_timestamp(&right);
@@ -96,7 +96,7 @@ fn large_and_small_batches_of_an_unknown_client_stay_in_order() {
 /// batches itself.
 #[test]
 fn many_large_batches_of_unknown_clients_are_accepted() {
-    let Some(broker) = Broker::own(&["--set", "queued.max.request.bytes=4000000"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "queued.max.request.bytes=4000000"]) else { return };
     let topic = topic(&mut Connection::open(&broker), &[("max.message.bytes", "4000000")]);
     std::thread::scope(|scope| {
         for _ in 0..6 {

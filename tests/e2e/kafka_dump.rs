@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::foreign::clients::java_works;
 use crate::foreign::session::{Process, java};
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 use crate::mixed::MANY_CHECKPOINTS;
 use crate::tools::{available, output_of};
 
@@ -37,7 +37,7 @@ const COMPLAINTS: [&str; 9] = [
 /// and codec. The broker is restarted after each, alternately by a kill and a clean stop.
 #[test]
 fn kafkas_dump_tool_accepts_our_files() {
-    let Some(mut broker) = Broker::own(&["--set", MANY_CHECKPOINTS]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", MANY_CHECKPOINTS]) else { return };
     let Some(mut dumper) = Dumper::start().filter(|_| available(Path::new("kcat"), &["-V"])) else { return };
     create_topic(&broker);
     let codecs = ["none", "gzip", "snappy", "lz4", "zstd", "none"];
@@ -78,7 +78,7 @@ fn check_metadata(dumper: &mut Dumper, dir: &Path) {
 
 fn create_topic(broker: &Broker) {
     let create = ["topic", "create", TOPIC, "--partitions", "1", "--config", SEGMENT_BYTES, "--bootstrap"];
-    assert!(Command::new(OTTLA).args(create).arg(broker.bootstrap()).status().unwrap().success());
+    assert!(Command::new(ottla_binary()).args(create).arg(broker.bootstrap()).status().unwrap().success());
 }
 
 /// Produces lines of random digits with kcat, compressed by `codec`. The lines stay large when compressed.

@@ -69,7 +69,7 @@ fn unread_responses_do_not_fill_the_memory() {
 }
 
 fn limited() -> Option<Broker> {
-    let broker = Broker::own(&["--set", BUDGET])?;
+    let broker = Broker::try_own(&["--set", BUDGET])?;
     let pid = Pid::from_raw(i32::try_from(broker.pid()).unwrap());
     let limit = Rlimit { current: Some(LIMIT_BYTES), maximum: Some(LIMIT_BYTES) };
     prlimit(pid, Resource::Data, limit).unwrap();
@@ -79,7 +79,7 @@ fn limited() -> Option<Broker> {
 /// Apache Kafka changes these limits at run time, too (KIP-402).
 #[test]
 fn limits_on_connections_change_while_the_broker_runs() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut kept = Connection::open(&broker);
     for (key, limit) in [
         ("max.connections", "1"),

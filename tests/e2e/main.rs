@@ -23,7 +23,9 @@ mod audit;
 extern crate client as ottla_client;
 
 mod bad_input;
+#[path = "support/batch.rs"]
 mod batch;
+#[path = "support/calls.rs"]
 mod calls;
 #[allow(dead_code, unused_imports, reason = "shared with the crash tests, each of the two uses its part")]
 #[path = "../crash/campaign.rs"]
@@ -44,6 +46,7 @@ mod foreign;
 mod fuzz;
 mod golden;
 mod groups;
+#[path = "support/harness.rs"]
 mod harness;
 mod headers;
 #[path = "../crash/loop_filesystem.rs"]
@@ -58,7 +61,9 @@ mod operators;
 #[path = "../crash/recorder.rs"]
 mod pen;
 mod quotas;
+#[path = "support/random.rs"]
 mod random;
+#[path = "support/raw.rs"]
 mod raw;
 mod recompress;
 mod replicas;

@@ -78,7 +78,7 @@ fn fetched_bytes(response: &FetchResponse) -> usize {
 
 #[test]
 fn a_pause_covers_the_whole_excess_and_no_client_id_ends_it() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let (mut idle, mut connection) = (Connection::open(&broker), Connection::open(&broker));
     connection.create_topic("t", 1);
     let at_end = fetch_request("t", 0, 0, i32::MAX);
@@ -186,7 +186,7 @@ fn a_busy_client_pauses_until_its_quota_is_removed() {
 fn quotas_never_let_nodes_pause() {
     let options = [&WINDOWS[..], &["--set", "broker.heartbeat.interval.ms=100"]].concat();
     let Some((first, http)) = observed(&options) else { return };
-    let _second = Broker::own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
+    let _second = Broker::try_own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
     output_of(&mut ottla(&first, &["topic", "create", "t", "--partitions", "4", "--replication-factor", "2"]), b"");
     set(&first, &["--user", "*", "request_percentage=0", "consumer_byte_rate=0", "controller_mutation_rate=0"]);
     let requests = |api| scrape(&http).value("ottla_requests_total", &[("api", api)]).unwrap_or_default();
@@ -204,7 +204,7 @@ fn quotas_never_let_nodes_pause() {
 /// The nodes of Apache Kafka have client ids of all kinds.
 #[test]
 fn requests_decide_whether_a_node_has_sent_them() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     set(&broker, &["--user", "*", "request_percentage=0", "consumer_byte_rate=0"]);
@@ -226,7 +226,7 @@ fn requests_decide_whether_a_node_has_sent_them() {
 /// Clients of CreateTopics before version 6 don't know the error for a used-up quota, so that only the pause limits them (KIP-599).
 #[test]
 fn a_client_pauses_at_its_node_when_the_controller_demands_it() {
-    let Some(first) = Broker::own(&WINDOWS) else { return };
+    let Some(first) = Broker::try_own(&WINDOWS) else { return };
     let (second, http) = observed(&[&WINDOWS[..], &["--join", first.bootstrap()]].concat()).unwrap();
     set(&first, &["--user", "*", "controller_mutation_rate=10"]);
     let mut names = ["a", "b"].into_iter();
@@ -244,7 +244,7 @@ fn creatable(name: &str) -> CreatableTopic {
 
 #[test]
 fn a_client_that_creates_too_many_partitions_is_refused_for_a_while() {
-    let Some(broker) = Broker::own(&WINDOWS) else { return };
+    let Some(broker) = Broker::try_own(&WINDOWS) else { return };
     set(&broker, &["--user", "*", "controller_mutation_rate=0.1"]);
     // Another connection, because the one that has used up the quota pauses.
     let create = |name: &str| {
@@ -261,7 +261,7 @@ fn a_client_that_creates_too_many_partitions_is_refused_for_a_while() {
 
 #[test]
 fn an_address_that_connects_too_often_is_refused() {
-    let Some(broker) = Broker::own(&WINDOWS) else { return };
+    let Some(broker) = Broker::try_own(&WINDOWS) else { return };
     let mut kept = Connection::open(&broker);
     set(&broker, &["--ip", "127.0.0.1", "connection_creation_rate=3"]);
     let is_served = || Connection::open(&broker).try_call(9, &MetadataRequest::default().with_topics(None)).is_some();
@@ -272,7 +272,7 @@ fn an_address_that_connects_too_often_is_refused() {
 
 #[test]
 fn kafkas_tool_and_ours_show_the_same_quotas() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let configure = |words: &[&str]| {
         let mut command = kafka_tool("kafka.admin.ConfigCommand")?;
         command.args(["--bootstrap-server", broker.bootstrap()]).args(words);

@@ -179,14 +179,14 @@ fn a_repeated_batch_is_acknowledged_with_its_stored_timestamp() {
 
 #[test]
 fn changed_settings_apply_to_the_next_batch() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let topic = topic(&mut connection, &[]);
     let plain = batch::encode(Identity::NONE, &records());
     for (n, (name, codec)) in TYPES.into_iter().enumerate() {
         let set = format!("compression.type={name}");
         let alter = ["topic", "alter", &topic, "--set", &set, "--bootstrap", broker.bootstrap()];
-        assert!(std::process::Command::new(crate::harness::OTTLA).args(alter).status().unwrap().success());
+        assert!(std::process::Command::new(crate::harness::ottla_binary()).args(alter).status().unwrap().success());
         assert_eq!(connection.produce(&topic, 0, plain.clone()), Ok(3 * n as i64));
         let stored = connection.fetch(&topic, 0, 3 * n as i64, 1 << 20).records;
         assert_eq!(batch::codec(&stored), codec, "{name}");
@@ -197,7 +197,7 @@ fn changed_settings_apply_to_the_next_batch() {
 /// are clients that know zstd and use old versions of Fetch.
 #[test]
 fn old_versions_of_fetch_return_zstd_batches() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let sent = codecs::encoded(codecs::ZSTD, &batch::encode(Identity::NONE, &records()));
     for configs in [&[("compression.type", "zstd")][..], &[]] {

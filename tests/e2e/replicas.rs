@@ -83,7 +83,7 @@ impl Nodes {
     /// Starts nodes like [`Nodes::start`], with more options of `ottla serve`.
     pub fn start_with(count: usize, more: &[&str]) -> Option<Nodes> {
         let options = [&options()[..], more].concat();
-        let mut nodes = Nodes(vec![Broker::own(&options)?]);
+        let mut nodes = Nodes(vec![Broker::try_own(&options)?]);
         while nodes.0.len() < count {
             nodes.join_with(&options);
         }
@@ -117,7 +117,7 @@ impl Nodes {
 
     fn join_with(&mut self, options: &[&str]) {
         let first = self.0[0].bootstrap().to_owned();
-        let joined = Broker::own(&[options, &["--join", &first]].concat());
+        let joined = Broker::try_own(&[options, &["--join", &first]].concat());
         self.add(joined.expect("the tests have started the first node themselves"));
     }
 

@@ -36,7 +36,7 @@ const NOT_READY: [&str; 3] = ["CoordinatorLoadInProgress", "NotCoordinator", "Co
 
 #[test]
 fn no_response_after_a_kill_denies_a_record_or_a_commit() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let shared = &SharedState::new(&unique("restarts"), broker.bootstrap());
     let mut connection = Connection::open(&broker);
     connection.create_topic(&shared.topic, PARTITIONS as i32);

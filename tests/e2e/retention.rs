@@ -79,7 +79,7 @@ fn segments(broker: &Broker, topic: &str) -> Vec<PathBuf> {
 /// history have old timestamps.
 #[test]
 fn old_records_stay_while_their_segment_has_a_recent_record() {
-    let Some(mut broker) = Broker::own(EAGER) else { return };
+    let Some(mut broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("history");
     let (week, year) = ((7 * DAY_MS).to_string(), (365 * DAY_MS).to_string());
@@ -125,7 +125,7 @@ fn set_retention_ms(connection: &mut Connection, topic: &str, value: &str) {
 
 #[test]
 fn expired_records_inside_a_segment_are_out_of_range() {
-    let Some(broker) = Broker::own(EAGER) else { return };
+    let Some(broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = aging_topic(&mut connection, "by-age", 5);
     assert_eq!(await_start(&mut connection, &topic, 5), 5);
@@ -144,7 +144,7 @@ fn expired_records_inside_a_segment_are_out_of_range() {
 /// Kafka 0.10 send such records.
 #[test]
 fn records_without_timestamps_expire_and_do_not_keep_later_ones() {
-    let Some(broker) = Broker::own(EAGER) else { return };
+    let Some(broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("untimed");
     connection.create_topic_with(&topic, 1, &[("retention.ms", "1")]);
@@ -157,7 +157,7 @@ fn records_without_timestamps_expire_and_do_not_keep_later_ones() {
 
 #[test]
 fn segments_beyond_the_size_limit_are_deleted() {
-    let Some(broker) = Broker::own(EAGER) else { return };
+    let Some(broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("by-size");
     connection.create_topic_with(&topic, 1, &[("segment.bytes", "1048576"), ("retention.bytes", "2000000")]);
@@ -175,7 +175,7 @@ fn segments_beyond_the_size_limit_are_deleted() {
 /// before clients see it, so expired records never come back after a crash.
 #[test]
 fn the_log_start_offset_survives_kill_9() {
-    let Some(mut broker) = Broker::own(EAGER) else { return };
+    let Some(mut broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let topic = aging_topic(&mut connection, "kept-start", 1);
     await_start(&mut connection, &topic, 1);
@@ -189,7 +189,7 @@ fn the_log_start_offset_survives_kill_9() {
 
 #[test]
 fn a_topic_without_the_delete_policy_keeps_its_records() {
-    let Some(broker) = Broker::own(EAGER) else { return };
+    let Some(broker) = Broker::try_own(EAGER) else { return };
     let mut connection = Connection::open(&broker);
     let (kept, expiring) = (unique("kept"), unique("expiring"));
     connection.create_topic_with(&kept, 1, &[("cleanup.policy", ""), ("retention.ms", "1")]);

@@ -248,7 +248,7 @@ fn options(all: &[[&str; 2]]) -> Vec<String> {
 /// Every API that the broker serves is called, so a new one needs a line here, or in [`FREE`].
 #[test]
 fn a_client_without_rights_sees_nothing_and_changes_nothing() {
-    let Some(mut broker) = Broker::own(&[AUTHORIZER, SUPER_USER].concat()) else { return };
+    let Some(mut broker) = Broker::try_own(&[AUTHORIZER, SUPER_USER].concat()) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic(SECRET, 1);
     let batch = batch::encode(Identity::NONE, &[Record::of("one")]);

@@ -22,7 +22,7 @@ mod users;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 
 /// The name of the user with which the brokers of these tests start.
 pub const ADMIN: &str = "admin";
@@ -44,7 +44,7 @@ pub fn ottla_as(user: (&str, &str), broker: &Broker, words: &[&str]) -> Command 
 /// Returns the command `ottla` with the arguments `words`, which logs in at `address` with this name and password. Without a name, it
 /// doesn't log in.
 fn ottla_at((user, password): (&str, &str), address: &str, words: &[&str]) -> Command {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(words).args(["--bootstrap", address]);
     if !user.is_empty() {
         command.env("OTTLA_USER", user).env("OTTLA_PASSWORD", password);

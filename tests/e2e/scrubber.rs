@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use ottla_client::{ProducerRecord, TransactionConfig};
 
 use crate::batch::{self, Identity, Record};
-use crate::harness::{Broker, OTTLA, PATIENCE, unique};
+use crate::harness::{Broker, PATIENCE, ottla_binary, unique};
 use crate::library::{block_on, connect};
 use crate::operators::{exposition::Exposition, http};
 use crate::raw::Connection;
@@ -92,11 +92,11 @@ fn write_transactions(nodes: &Nodes, topic: &str) {
 #[test]
 fn a_damaged_segment_is_repaired_from_another_node_while_clients_go_on() {
     let options = options(replicas::SETTINGS.iter().chain(&SCRUBBING));
-    let Some(first) = Broker::own(&options) else { return };
+    let Some(first) = Broker::try_own(&options) else { return };
     let address = first.bootstrap().to_owned();
     let joining = [&options[..], &["--join", &address]].concat();
     let mut nodes = Nodes::of(vec![first]);
-    (0..2).for_each(|_| nodes.add(Broker::own(&joining).unwrap()));
+    (0..2).for_each(|_| nodes.add(Broker::try_own(&joining).unwrap()));
     let create = |name: &str, configs: &[&str]| {
         let configs = ["segment.bytes=1048576"].iter().chain(configs).flat_map(|config| ["--config", config]);
         nodes.create(name, &["--partitions", "1"].into_iter().chain(configs).collect::<Vec<_>>())
@@ -179,8 +179,10 @@ fn damage_without_another_replica_is_reported_and_everything_else_served() {
     check(&mut connection);
     let data = broker.data_dir();
     assert!(broker.stop().success());
-    let doctor =
-        run(std::process::Command::new(OTTLA).args(["doctor", "--listen", "127.0.0.1:0", "--data"]).arg(data), b"");
+    let doctor = run(
+        std::process::Command::new(ottla_binary()).args(["doctor", "--listen", "127.0.0.1:0", "--data"]).arg(data),
+        b"",
+    );
     let findings = String::from_utf8(doctor.stdout).unwrap();
     assert!(findings.contains("WARN  damage: ") && findings.contains(&topic), "{findings}");
     broker.start_again();

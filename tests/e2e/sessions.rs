@@ -419,7 +419,7 @@ fn a_session_outlives_its_connection_and_a_newer_request_ends_a_parked_one() {
 
 #[test]
 fn the_number_of_slots_limits_the_number_of_sessions() {
-    let Some(broker) = Broker::own(&["--set", "max.incremental.fetch.session.cache.slots=2"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "max.incremental.fetch.session.cache.slots=2"]) else { return };
     let topic = unique("slots");
     Connection::open(&broker).create_topic(&topic, 1);
     let mut sessions: Vec<_> = (0..3).map(|_| Session::new(&broker, 17, &[&topic])).collect();
@@ -435,7 +435,7 @@ fn the_number_of_slots_limits_the_number_of_sessions() {
 /// all partitions again. Apache Kafka opens a session, and counts the fetches.
 #[test]
 fn a_follower_gets_a_session_once_it_knows_its_epoch() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let topic = unique("session");
     Connection::open(&broker).create_topic(&topic, 1);
     let mut session = Session::new(&broker, 17, &[&topic]);

@@ -61,7 +61,7 @@ fn work_slowly(broker: &Broker, topic: &str) -> Result<(), &'static str> {
 }
 
 fn assert_others_are_served(peers: usize, declared: usize, patience: Duration) {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let topic = unique("starved");
     Connection::open(&broker).create_topic(&topic, 1);
     let stalled = stall(&broker, peers, declared);

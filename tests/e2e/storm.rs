@@ -28,7 +28,7 @@ fn a_topic_comes_and_goes_two_hundred_times_while_every_batch_is_flushed() {
 }
 
 fn storm(options: &[&str]) {
-    let Some(mut broker) = Broker::own(options) else { return };
+    let Some(mut broker) = Broker::try_own(options) else { return };
     let (topic, witness) = (unique("storm"), unique("witness"));
     let mut connection = Connection::open(&broker);
     connection.create_topic(&witness, 1);

@@ -115,7 +115,7 @@ const WARM_UP: i64 = 50;
 /// Starts a broker and sends produces and fetches on the returned connection, so that the trace has no one-time costs. Returns
 /// `None` if strace doesn't work.
 fn warm_broker() -> Option<(Broker, String, Connection)> {
-    let broker = strace_works().then(|| Broker::own(&[])).flatten()?;
+    let broker = strace_works().then(|| Broker::try_own(&[])).flatten()?;
     let topic = unique("syscalls");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use crate::calls::topic_name;
-use crate::harness::{Broker, OTTLA, unique};
+use crate::harness::{Broker, ottla_binary, unique};
 use crate::raw::{Connection, error_name};
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use kafka_protocol::messages::{ListOffsetsRequest, list_offsets_request};
@@ -12,7 +12,7 @@ use kafka_protocol::messages::{ListOffsetsRequest, list_offsets_request};
 /// If the broker crashes after a topic was deleted, but before the topic's log was renamed, the next start deletes the log.
 #[test]
 fn a_log_that_outlived_its_topic_is_deleted_at_the_next_start() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let topic = unique("stray");
     Connection::open(&broker).create_topic(&topic, 1);
     let log = broker.data_dir().join(format!("{topic}-0"));
@@ -56,7 +56,7 @@ fn a_partition_named_a_hundred_thousand_times_is_refused_quickly() {
 /// to them.
 #[test]
 fn a_topic_that_cannot_be_created_automatically_gets_kafkas_error() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("a.b", 1);
     let mut ask = |name: &str, creates: bool| {
@@ -77,7 +77,7 @@ fn a_topic_that_cannot_be_created_automatically_gets_kafkas_error() {
 }
 
 fn ottla(broker: &Broker, arguments: &[&str]) -> bool {
-    Command::new(OTTLA).args(arguments).args(["--bootstrap", broker.bootstrap()]).status().unwrap().success()
+    Command::new(ottla_binary()).args(arguments).args(["--bootstrap", broker.bootstrap()]).status().unwrap().success()
 }
 
 fn copy_dir(from: &std::path::Path, to: &std::path::Path) {

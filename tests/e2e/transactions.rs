@@ -39,7 +39,7 @@ fn librdkafka(program: &str, arguments: &[&str]) -> Option<Value> {
 
 #[test]
 fn librdkafka_commits_and_aborts_transactions_and_fences_its_predecessor() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     Connection::open(&broker).create_topic("t", 1);
     let Some(found) = librdkafka("librdkafka.py", &[broker.bootstrap(), "t"]) else { return };
     let values = |names: &[&str]| -> Vec<String> {
@@ -58,7 +58,7 @@ fn librdkafka_commits_and_aborts_transactions_and_fences_its_predecessor() {
 /// The Java client adds partitions to a transaction by writing to them (KIP-890). Its tools show the transactions.
 #[test]
 fn the_java_client_writes_transactions_that_kafkas_tool_shows() {
-    let Some(broker) = Broker::own(&["--set", "transaction.state.log.num.partitions=3"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "transaction.state.log.num.partitions=3"]) else { return };
     let topic = unique("java");
     Connection::open(&broker).create_topic(&topic, 2);
     let Some(mut tool) = kafka_tool("org.apache.kafka.tools.ProducerPerformance") else { return };

@@ -42,7 +42,7 @@ fn a_failure_with_acks_0_does_not_drop_responses_to_other_requests() {
 
 #[test]
 fn a_failure_with_acks_0_does_not_drop_responses_that_wait_for_a_flush() {
-    if let Some(broker) = Broker::own(&["--durable"]) {
+    if let Some(broker) = Broker::try_own(&["--durable"]) {
         stored_beside_a_failure(&broker, &[]);
     }
 }

@@ -19,7 +19,7 @@ use std::process::Command;
 
 use self::content::{assert_complete, assert_continues, fill};
 use self::home::{Home, Server};
-use crate::harness::OTTLA;
+use crate::harness::ottla_binary;
 use crate::tools::output_of;
 
 #[test]
@@ -64,7 +64,7 @@ fn directories_of_an_earlier_revision_are_upgraded() {
             server.stop();
         } else {
             home.assert_refused_by(&earlier);
-            let mut server = Server::start(Path::new(OTTLA), &home);
+            let mut server = Server::start(Path::new(ottla_binary()), &home);
             assert_complete(&server, &home);
             server.stop();
         }
@@ -76,7 +76,7 @@ fn directories_of_an_earlier_revision_are_upgraded() {
 fn upgrade(home: &Home) {
     let partitions = home.partitions();
     assert!(!partitions.is_empty(), "the directories have no partitions");
-    let present = Path::new(OTTLA);
+    let present = Path::new(ottla_binary());
     let mut server = Server::start(present, home);
     assert_complete(&server, home);
     server.kill();

@@ -10,7 +10,7 @@ use super::retrying_connection::{Coordinator, Link};
 use super::steps::{PRODUCERS, Sequence};
 use crate::apache_kafka::Kafka;
 use crate::batch::{self, Identity, Record};
-use crate::harness::{Broker, OTTLA, Place, unused_port};
+use crate::harness::{Broker, Place, ottla_binary, unused_port};
 use crate::three_nodes::listeners;
 
 /// The settings of both brokers, besides `server.properties`. No member's session ends by itself, and each heartbeat
@@ -71,7 +71,7 @@ fn start_ottla() -> Broker {
     let common = fs::read_to_string(crate::SETTINGS).unwrap();
     fs::write(&properties, format!("{common}{SETTINGS}{SETTINGS_OF_OTTLA}{}\n", listeners(port, unused_port())))
         .unwrap();
-    let mut command = Command::new(std::env::var_os("OTTLA_BINARY").unwrap_or(OTTLA.into()));
+    let mut command = Command::new(ottla_binary());
     command.args(["serve", "--config"]).arg(properties).arg("--data").arg(home.path().join("data"));
     let mut ottla = Broker::of_program(&command, format!("127.0.0.1:{port}"), home, Place::default());
     ottla.start_again();

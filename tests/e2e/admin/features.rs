@@ -131,7 +131,7 @@ fn update_features_before_version_2_returns_a_result_for_each_feature() {
 
 #[test]
 fn kafkas_tools_show_the_features_and_the_quorum() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let Some(output) = tool_at(&broker, "org.apache.kafka.tools.FeatureCommand", &["describe"]) else { return };
     assert!(output.contains("metadata.version") && output.contains("FinalizedVersionLevel: 4.3-IV0"), "{output}");
     let quorum = |arguments: &[&str]| {

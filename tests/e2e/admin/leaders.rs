@@ -113,7 +113,7 @@ fn kafkas_tools_elect_leaders_and_list_reassignments() {
 /// Tools name all partitions of a large cluster. Here most names are unknown, which is the same for the limit.
 #[test]
 fn a_request_may_name_all_partitions_of_the_cluster_and_ten_thousand_more() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 2);
     for (count, expected) in [(10_002, "None"), (10_003, "PolicyViolation")] {

@@ -64,7 +64,7 @@ fn the_size_of_a_partition_is_the_size_of_its_batches() {
 #[test]
 fn page_cache_figures_are_returned_only_to_requests_with_our_tagged_field() {
     const TAG: i32 = 20_000;
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let topic = unique("cached");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -119,7 +119,7 @@ fn a_replica_can_only_be_moved_to_a_known_log_directory() {
 
 #[test]
 fn kafkas_tool_describes_the_log_directory() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let topic = unique("tool-dirs");
     Connection::open(&broker).create_topic(&topic, 1);
     let Some(output) = tool(&broker, "org.apache.kafka.tools.LogDirsCommand", &["--describe"]) else { return };

@@ -11,7 +11,7 @@ use kafka_protocol::messages::{BrokerId, CreatePartitionsResponse};
 use super::tool;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{fetch_request, topic_name};
-use crate::harness::{Broker, OTTLA, PATIENCE, unique};
+use crate::harness::{Broker, PATIENCE, ottla_binary, unique};
 use crate::raw::{Connection, error_name, framed};
 use crate::tools::run;
 
@@ -134,7 +134,7 @@ fn validation_alone_creates_no_partition() {
 
 #[test]
 fn added_partitions_survive_kill_9() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let topic = unique("grown");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -170,7 +170,7 @@ fn the_command_line_adds_partitions() {
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
     let ottla = |count: &str| {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(["topic", "alter", &topic, "--partitions", count, "--bootstrap", broker.bootstrap()]);
         run(&mut command, b"")
     };

@@ -45,7 +45,7 @@ fn an_idempotent_producer_is_described_with_its_last_sequence_number() {
 #[test]
 fn an_idle_producer_id_expires() {
     let settings = ["producer.id.expiration.ms=1", "producer.id.expiration.check.interval.ms=100"];
-    let Some(broker) = Broker::own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
+    let Some(broker) = Broker::try_own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("forgetful", 1);
     let identity = connection.init_producer_id();

@@ -36,7 +36,7 @@ fn a_header_cut_short_closes_the_connection() {
 /// not run against Apache Kafka, because it cannot change the setting there.
 #[test]
 fn a_frame_that_never_ends_closes_the_connection() {
-    let Some(broker) = Broker::own(&["--set", "connections.max.idle.ms=1000"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "connections.max.idle.ms=1000"]) else { return };
     let scene = Scene::around(broker);
     let whole = whole_produce(&scene.topic);
     scene.closes("half a frame, then silence", &whole[..whole.len() / 2]);
@@ -86,7 +86,7 @@ fn an_unsupported_version_closes_the_connection() {
 
 #[test]
 fn the_log_names_a_refused_version_and_its_client() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.send(&frame(header(FETCH_KEY, 3, Some(b"old\nclient")), &[0; 16])).unwrap();
     assert_eq!(connection.frame(), None);
@@ -182,7 +182,7 @@ fn requests_before_an_invalid_one_are_answered() {
 #[test]
 fn an_announced_frame_size_reserves_no_memory() {
     const PEERS: u64 = 300;
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let scene = Scene::around(broker);
     let before = scene.broker.peak_memory_bytes();
     let announcement = [&(100 * 1024 * 1024_i32).to_be_bytes()[..], &header(PRODUCE_KEY, 9, None)].concat();

@@ -256,7 +256,7 @@ fn the_leader_epoch_of_a_producer_is_replaced() {
 fn a_valid_batch_that_shrinks_like_a_bomb_is_searched_and_read() {
     const BLOCKS: usize = 16;
     const MAX_TIMESTAMP: usize = 35;
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let plain = batch::encode(Identity::NONE, &[Record::of("first"), Record::of(vec![0; BLOCKS << 17])]);

@@ -8,7 +8,7 @@ use crate::tools::{output_of, run};
 fn a_refused_command_changes_nothing() {
     let open =
         ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"];
-    let Some(broker) = Broker::own(&["--set", open[0], "--set", open[1]]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", open[0], "--set", open[1]]) else { return };
     let done = |args: &[&str], input: &str| output_of(&mut ottla(&broker, args), input.as_bytes());
     done(&["topic", "create", "kept"], "");
     done(&["user", "add", "alice"], "s3cret-of-alice\n");
@@ -30,7 +30,7 @@ fn a_refused_command_changes_nothing() {
 #[test]
 fn a_deletion_that_acls_allow_in_part_deletes_nothing() {
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-    let Some(broker) = Broker::own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]) else {
+    let Some(broker) = Broker::try_own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]) else {
         return;
     };
     let done = |args: &[&str]| output_of(&mut ottla(&broker, args), b"");

@@ -87,7 +87,7 @@ fn assert_alone(broker: &mut Broker) {
 
 #[test]
 fn a_node_without_a_usable_address_is_refused() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     for (what, body) in [
         ("no host", join("", 9092, 1)),
         ("a host with a blank", join("a b", 9092, 1)),
@@ -104,7 +104,7 @@ fn a_node_without_a_usable_address_is_refused() {
 
 #[test]
 fn shortened_requests_close_the_connection() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let own = listener.local_addr().unwrap();
@@ -126,7 +126,7 @@ fn shortened_requests_close_the_connection() {
 
 #[test]
 fn requests_of_strange_nodes_get_errors() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let throttle_time = 4;
     let registration = Body::default().i32(9).text("AAAAAAAAAAAAAAAAAAAAAQ").bytes(&[1; 16]).count(0).count(0);
     let registration = registration.bytes(&[0, 0]).count(0).i64(-1).end();

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{broker_ids, until};
 use crate::cli::ottla;
-use crate::harness::{Broker, OTTLA, PATIENCE};
+use crate::harness::{Broker, PATIENCE, ottla_binary};
 use crate::tools::{output_of, run};
 
 /// The options of a node that is only a controller.
@@ -26,10 +26,12 @@ fn http_address(node: &Broker) -> String {
 
 #[test]
 fn a_controller_decides_and_gets_no_partitions() {
-    let Some(mut controller) = Broker::own(&[&CONTROLLER[..], &["--metrics", "127.0.0.1:0"]].concat()) else { return };
+    let Some(mut controller) = Broker::try_own(&[&CONTROLLER[..], &["--metrics", "127.0.0.1:0"]].concat()) else {
+        return;
+    };
     let address = controller.bootstrap().to_owned();
     let join = ["--set", "process.roles=broker", "--join", &address];
-    let (Some(one), Some(two)) = (Broker::own(&join), Broker::own(&join)) else { return };
+    let (Some(one), Some(two)) = (Broker::try_own(&join), Broker::try_own(&join)) else { return };
     let cluster = until(&one, &["cluster"], |cluster| broker_ids(cluster) == [2, 3]);
     assert_eq!((&cluster["controller"], &cluster["controllers_only"][0]["address"]), (&json!(1), &json!(address)));
     output_of(&mut ottla(&two, &["topic", "create", "t", "--partitions", "6", "--replication-factor", "2"]), b"");
@@ -39,7 +41,7 @@ fn a_controller_decides_and_gets_no_partitions() {
     });
     assert_eq!(replicas(&cluster["controllers_only"][0]), json!(0));
 
-    let mut health = std::process::Command::new(OTTLA);
+    let mut health = std::process::Command::new(ottla_binary());
     output_of(health.args(["health", "--ready", "--metrics", &http_address(&controller)]), b"");
     let refused = run(&mut ottla(&controller, &["topic", "list"]), b"");
     assert!(!refused.status.success(), "clients must not use the controller's listener");
@@ -61,7 +63,7 @@ fn a_controller_decides_and_gets_no_partitions() {
 
 #[test]
 fn logs_wait_while_their_node_is_only_a_controller() {
-    let Some(mut node) = Broker::own(&[]) else { return };
+    let Some(mut node) = Broker::try_own(&[]) else { return };
     output_of(&mut ottla(&node, &["topic", "create", "kept"]), b"");
     output_of(&mut ottla(&node, &["produce", "kept"]), b"a\nb\n");
     node.stop();

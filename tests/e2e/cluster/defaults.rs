@@ -60,7 +60,7 @@ fn topics_get_three_replicas_of_which_two_must_be_in_sync_also_while_a_node_is_s
 #[test]
 fn internal_topics_grow_with_the_cluster_and_others_stay_as_they_are() {
     let small = ["--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2"];
-    let Some(first) = Broker::own(&small) else { return };
+    let Some(first) = Broker::try_own(&small) else { return };
     assert_eq!(shown(&first, &["topic", "create", "early"])["replication_factor"], 1);
     let internal = ["__consumer_offsets", "__transaction_state"];
     // Each command asks for a coordinator, which creates its topic.
@@ -68,7 +68,7 @@ fn internal_topics_grow_with_the_cluster_and_others_stay_as_they_are() {
         crate::tools::run(&mut ottla(&first, &[command, "describe", "unknown"]), b"");
     }
     let join = ["--join", first.bootstrap()];
-    let (second, third) = (Broker::own(&join).unwrap(), Broker::own(&join).unwrap());
+    let (second, third) = (Broker::try_own(&join).unwrap(), Broker::try_own(&join).unwrap());
     for topic in internal {
         until_replicas(&first, topic, 3);
         assert_eq!(own_min_in_sync(&first, topic), json!("2"), "{topic}");

@@ -27,7 +27,7 @@ fn start_with(named: &str, ports: &[u16], options: impl Fn(usize) -> Vec<String>
         thread::spawn(move || {
             let mut all = vec!["--set", &listeners, "--set", &named];
             all.extend(options.iter().map(String::as_str));
-            Broker::own(&all)
+            Broker::try_own(&all)
         })
     };
     let starting: Vec<_> = ports.iter().enumerate().map(start).collect();

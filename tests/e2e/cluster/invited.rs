@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::broker_ids;
 use crate::cli::{json_lines, ottla};
-use crate::harness::{Broker, OTTLA, PATIENCE, serve};
+use crate::harness::{Broker, PATIENCE, ottla_binary, serve};
 use crate::raw::sized;
 use crate::tls::certificates::{Certificates, now_ms};
 use crate::tools::{output_of, run};
@@ -23,7 +23,7 @@ const ENCRYPTED: [&str; 3] = ["--tls", "--set", "ssl.client.auth=required"];
 
 /// Makes a file with `ottla cert` on the first node, and returns its path.
 fn made(first: &Broker, args: &[&str], file: &str) -> PathBuf {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.current_dir(first.home()).arg("cert").args(args).arg("--data").arg(first.data_dir());
     output_of(&mut command, b"");
     first.home().join(file)
@@ -32,12 +32,12 @@ fn made(first: &Broker, args: &[&str], file: &str) -> PathBuf {
 /// Starts a node that joins the cluster of `other` with the invitation in `file`.
 fn invited(other: &Broker, file: &Path) -> Option<Broker> {
     let file = file.to_str().unwrap();
-    Broker::own(&[&ENCRYPTED[..], &["--join", other.bootstrap(), "--cert", file]].concat())
+    Broker::try_own(&[&ENCRYPTED[..], &["--join", other.bootstrap(), "--cert", file]].concat())
 }
 
 #[test]
 fn clients_trust_invited_nodes_like_the_first_one() {
-    let Some(first) = Broker::own(&ENCRYPTED) else { return };
+    let Some(first) = Broker::try_own(&ENCRYPTED) else { return };
     let invitation = made(&first, &["node"], "node.pem");
     let alice = made(&first, &["client", "alice"], "alice.pem");
     let Some(mut second) = invited(&first, &invitation) else { return };
@@ -88,7 +88,7 @@ fn renew(node: &Broker, asked: &Broker) -> String {
 
 #[test]
 fn a_removed_node_cannot_renew_its_certificate() {
-    let Some(first) = Broker::own(&ENCRYPTED) else { return };
+    let Some(first) = Broker::try_own(&ENCRYPTED) else { return };
     let mut second = invited(&first, &made(&first, &["node"], "node.pem")).unwrap();
     let deadline = Instant::now() + PATIENCE;
     // Like a node, which asks again if the authority could not reach it in time.
@@ -116,7 +116,7 @@ fn an_empty_setting_turns_off_the_check_of_host_names_between_nodes() {
     ];
     let settings =
         [&*stores[0], &stores[1], unchecked, "listeners=SSL://127.0.0.1:0"].map(|setting| ["--set", setting]);
-    let second = Broker::own(&[&settings.concat()[..], &["--join", first.bootstrap()]].concat()).unwrap();
+    let second = Broker::try_own(&[&settings.concat()[..], &["--join", first.bootstrap()]].concat()).unwrap();
     assert!(!second.stderr().contains("ssl.endpoint.identification.algorithm"), "{}", second.stderr());
 }
 
@@ -131,10 +131,10 @@ fn nodes_with_their_own_certificates_connect_by_tls() {
         "listeners=SSL://127.0.0.1:0".to_owned(),
     ];
     let options: Vec<&str> = settings.iter().flat_map(|setting| ["--set", setting.as_str()]).collect();
-    let Some(first) = Broker::own(&options) else { return };
+    let Some(first) = Broker::try_own(&options) else { return };
     let ca = certificates.ca_file();
     let joining = ["--join", first.bootstrap(), "--ca", &ca];
-    let Some(second) = Broker::own(&[&options[..], &joining].concat()) else { return };
+    let Some(second) = Broker::try_own(&[&options[..], &joining].concat()) else { return };
     let cluster = json_lines(&output_of(&mut ottla(&second, &["cluster", "--json", "--ca", &ca]), b"")).remove(0);
     assert_eq!(broker_ids(&cluster), [1, 2]);
 
@@ -151,7 +151,7 @@ fn nodes_with_their_own_certificates_connect_by_tls() {
 
 #[test]
 fn a_node_without_an_invitation_is_told_of_the_command() {
-    let (Some(first), Some(stranger)) = (Broker::own(&ENCRYPTED), Broker::own(&ENCRYPTED)) else { return };
+    let (Some(first), Some(stranger)) = (Broker::try_own(&ENCRYPTED), Broker::try_own(&ENCRYPTED)) else { return };
     let client = made(&first, &["client", "alice"], "alice.pem");
     let foreign = made(&stranger, &["node"], "node.pem");
     let home = tempfile::tempdir().unwrap();
@@ -172,5 +172,5 @@ fn a_node_without_an_invitation_is_told_of_the_command() {
     }
     // The stranger signs for its own guests only, and trusts nobody else.
     let joined = [&ENCRYPTED[..], &["--join", stranger.bootstrap(), "--cert", foreign.to_str().unwrap()]].concat();
-    assert!(Broker::own(&joined).is_some());
+    assert!(Broker::try_own(&joined).is_some());
 }

@@ -39,7 +39,7 @@ fn the_third_node_makes_three_controllers() {
         value["replicas"].as_array().unwrap().iter().filter(|replica| replica["role"] == "voter").count()
     };
     assert_eq!(voters(&shown(&nodes[1], &["cluster", "quorum"])), 1, "two controllers tolerate no failure");
-    let Some(third) = Broker::own(&["--join", nodes[1].bootstrap()]) else { return };
+    let Some(third) = Broker::try_own(&["--join", nodes[1].bootstrap()]) else { return };
     let quorum = until(&third, &["cluster", "quorum"], |quorum| voters(quorum) == 3);
     assert_eq!(quorum["leader"], 1);
     assert_eq!(broker_ids(&shown(&third, &["cluster"])), [1, 2, 3]);

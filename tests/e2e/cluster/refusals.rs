@@ -31,7 +31,7 @@ fn assert_waits_with(mut command: Command, text: &str) {
 
 #[test]
 fn a_node_with_an_id_in_use_is_refused() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let home = tempfile::tempdir().unwrap();
     // A short session, because the node could replace one that has just lost its disk.
     let session = "broker.session.timeout.ms=1000";
@@ -45,7 +45,7 @@ fn a_node_with_an_id_in_use_is_refused() {
 
 #[test]
 fn a_node_with_data_joins_no_other_cluster() {
-    let (Some(one), Some(mut other)) = (Broker::own(&[]), Broker::own(&[])) else { return };
+    let (Some(one), Some(mut other)) = (Broker::try_own(&[]), Broker::try_own(&[])) else { return };
     other.stop();
     let ended = run(other.command().args(["--join", one.bootstrap()]), b"");
     let stderr = String::from_utf8_lossy(&ended.stderr);
@@ -57,7 +57,7 @@ fn a_node_with_data_joins_no_other_cluster() {
 
 #[test]
 fn a_single_broker_on_a_network_address_takes_nodes_only_if_asked_to() {
-    let Some(closed) = Broker::own(&["--set", "listeners=PLAINTEXT://0.0.0.0:0"]) else { return };
+    let Some(closed) = Broker::try_own(&["--set", "listeners=PLAINTEXT://0.0.0.0:0"]) else { return };
     let port = closed.bootstrap().rsplit_once(':').unwrap().1.to_owned();
     let home = tempfile::tempdir().unwrap();
     let address = format!("127.0.0.1:{port}");
@@ -67,7 +67,7 @@ fn a_single_broker_on_a_network_address_takes_nodes_only_if_asked_to() {
 #[test]
 fn a_node_that_others_cannot_reach_is_refused() {
     let advertised = "advertised.listeners=PLAINTEXT://kafka.invalid:9092";
-    let Some(broker) = Broker::own(&["--set", advertised]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", advertised]) else { return };
     let home = tempfile::tempdir().unwrap();
     let ended = run(&mut new_node(&home, &["--join", broker.bootstrap()]), b"");
     let stderr = String::from_utf8_lossy(&ended.stderr);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{cluster_of, shown, until};
 use crate::cli::{json_lines, ottla};
-use crate::harness::{Broker, OTTLA, PATIENCE, serve};
+use crate::harness::{Broker, PATIENCE, ottla_binary, serve};
 use crate::operators::http::{address_in, get, scrape};
 use crate::replicas::Nodes;
 use crate::tools::{output_of, run};
@@ -116,7 +116,7 @@ fn a_dead_controller_is_down_and_not_caught_up() {
         ["process.roles=controller", "controller.listener.names=CONTROLLER", "listeners=CONTROLLER://127.0.0.1:0"];
     let mut options: Vec<&str> = controller.iter().flat_map(|setting| ["--set", setting]).collect();
     options.extend(["--join", nodes.node(1).bootstrap()]);
-    nodes.add(Broker::own(&options).unwrap());
+    nodes.add(Broker::try_own(&options).unwrap());
     until_check_passes(nodes.node(1));
     let (code, said) = ended(nodes.node(1), &["cluster", "remove", "3"]);
     assert!(code == Some(1) && said.contains("node 3 is running"), "{said}");
@@ -191,7 +191,7 @@ fn a_value_that_is_not_in_force_is_reported_with_the_command_that_changes_it() {
     nodes[1].set_options(vec!["--set".to_owned(), "min.insync.replicas=2".to_owned()]);
     nodes[1].start_again_there();
     let doctor = || {
-        let mut doctor = std::process::Command::new(OTTLA);
+        let mut doctor = std::process::Command::new(ottla_binary());
         doctor.args(["doctor", "--set", "min.insync.replicas=2", "--data"]).arg(nodes[1].data_dir());
         String::from_utf8(run(&mut doctor, b"").stdout).unwrap()
     };

@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::{assert_filled, filled, other, partitions_in, two};
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 use crate::raw::Connection;
 use crate::storm::delete_topic;
 use crate::tools::{output_of, run};
@@ -27,7 +27,7 @@ fn strays(dir: &Path, topic: &str) -> Vec<String> {
 
 /// Returns the advice of `ottla doctor` about strays, the logs whose topic is missing from the cluster metadata.
 fn advice(broker: &Broker) -> Vec<String> {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(["doctor", "--json", "--listen", "127.0.0.1:0", "--data"]).arg(broker.data_dir());
     let output = String::from_utf8(run(command.arg("--data").arg(other(broker)), b"").stdout).unwrap();
     let findings = output.lines().map(|line| serde_json::from_str::<Value>(line).expect(line));

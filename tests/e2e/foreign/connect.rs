@@ -77,7 +77,7 @@ impl Cluster {
         ];
         // The test creates no topic. The first worker creates those for its state, and refuses any other cleanup policy than `compact`.
         // The source connector creates the topic for the lines.
-        let broker = Broker::own(&settings.map(|setting| ["--set", setting]).concat())?;
+        let broker = Broker::try_own(&settings.map(|setting| ["--set", setting]).concat())?;
         let home = tempfile::tempdir().unwrap();
         let read = File::create(home.path().join("read")).unwrap();
         std::fs::write(

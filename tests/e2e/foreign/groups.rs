@@ -54,7 +54,7 @@ impl Scene {
     pub fn open_with(partitions: i32, session_ms: u32) -> Option<Scene> {
         let settings = QUICK_SETTINGS.map(|setting| setting.replace("SESSION", &session_ms.to_string()));
         let options: Vec<_> = settings.iter().flat_map(|setting| ["--set", setting]).collect();
-        let broker = Broker::own(&options)?;
+        let broker = Broker::try_own(&options)?;
         let topic = unique("grouped");
         Connection::open(&broker).create_topic(&topic, partitions);
         let group = Group::new(&broker, &topic, &topic, session_ms);

@@ -116,7 +116,7 @@ impl Worker {
 }
 
 fn check_group(kind: &'static str, protocol: &'static str) {
-    let Some(broker) = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
     let group = &unique(kind);
     let mut first = Worker::new(&broker, group, kind, protocol, b"first\0\xff");
     first.send_join();

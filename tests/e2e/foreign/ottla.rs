@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::records::{Placed, Seen, of_job, runs, seen_json};
 use super::session::Reply;
 use crate::batch::Record;
-use crate::harness::OTTLA;
+use crate::harness::ottla_binary;
 use crate::tools::output_of;
 
 /// The text that stands for a null value in the input of `ottla produce`.
@@ -165,7 +165,7 @@ fn bytes(object: &Value, name: &str) -> Option<Vec<u8>> {
 }
 
 fn ottla(bootstrap: &str, words: &[&str]) -> Command {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(words).args(["--bootstrap", bootstrap]);
     command
 }

@@ -56,7 +56,7 @@ fn a_schema_registry_keeps_its_schemas_through_restarts_and_compactions() {
     if !java_works() {
         return;
     }
-    let Some(mut broker) = Broker::own(&["--set", "log.cleaner.backoff.ms=20"]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", "log.cleaner.backoff.ms=20"]) else { return };
     let process = Process::start(java("Registry").arg(broker.bootstrap()));
     let mut registry = Registry { process, schemas: BTreeMap::new() };
     registry.restart();

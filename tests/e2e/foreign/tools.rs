@@ -43,7 +43,7 @@ impl Workshop {
             return None;
         }
         let options: Vec<&str> = settings.iter().flat_map(|setting| ["--set", setting]).collect();
-        let broker = Broker::own(&options)?;
+        let broker = Broker::try_own(&options)?;
         let topic = unique("tools");
         Connection::open(&broker).create_topic(&topic, partitions);
         Some(Workshop { tools: Process::start(&mut java("Tools")), broker, topic })

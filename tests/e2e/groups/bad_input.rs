@@ -96,7 +96,7 @@ fn invalid_commits_are_refused() {
 
 #[test]
 fn a_full_group_refuses_new_members() {
-    let Some(broker) = Broker::own(&[&AT_ONCE[..], &["--set", "group.max.size=1"]].concat()) else { return };
+    let Some(broker) = Broker::try_own(&[&AT_ONCE[..], &["--set", "group.max.size=1"]].concat()) else { return };
     let mut member = Member::open(&broker, "g");
     member.join();
     let other = Member::open(&broker, "g").join_request();

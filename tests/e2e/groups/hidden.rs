@@ -38,7 +38,7 @@ fn join(member: &mut Member, id: &str, request: ConsumerGroupHeartbeatRequest) -
 
 #[test]
 fn a_subscription_does_not_reveal_hidden_topics() {
-    let Some(broker) = Broker::own(&OPTIONS) else { return };
+    let Some(broker) = Broker::try_own(&OPTIONS) else { return };
     let mut member = Member::open(&broker, "g");
     member.connection.create_topic("open", 2);
     member.connection.create_topic("secret", 3);

@@ -42,7 +42,7 @@ fn a_group_may_be_as_large_as_max_message_bytes_of_the_offsets_topic() {
 #[test]
 fn one_response_has_the_offsets_of_all_groups() {
     const PARTITIONS: i32 = 200;
-    let Some(broker) = Broker::own(&["--set", "offsets.topic.num.partitions=1"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "offsets.topic.num.partitions=1"]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", PARTITIONS);
     find_coordinator(&mut connection, "any");

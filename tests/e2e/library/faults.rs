@@ -15,7 +15,7 @@ const FAULTS: u32 = 20;
 /// Starts a broker that advertises the address of `proxy` as its own, so that clients connect through the proxy. Returns `None`
 /// if the tests run against the running broker that `OTTLA_TEST_BOOTSTRAP` names.
 fn behind(proxy: &Proxy) -> Option<Broker> {
-    Broker::own(&["--set", &format!("advertised.listeners=PLAINTEXT://{}", proxy.address())])
+    Broker::try_own(&["--set", &format!("advertised.listeners=PLAINTEXT://{}", proxy.address())])
 }
 
 /// Returns a producer's config with batches of 256 bytes, so that the producer sends many requests for the proxy to disturb. At
@@ -70,7 +70,7 @@ fn ten_thousand_records_are_stored_once_and_in_order_despite_twenty_faults() {
 /// cache. The broker then expects the sequence numbers of the lost records, which the producer no longer has.
 #[test]
 fn a_producer_continues_after_a_power_failure_lost_acknowledged_records() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     block_on(async {
         let client = connect(broker.bootstrap()).await;
         let topic = topic(&client, "power-cut", 1).await;

@@ -28,7 +28,7 @@ fn broker_of(session_ms: u32) -> Broker {
         "group.consumer.assignment.interval.ms=0",
     ];
     let options: Vec<&str> = settings.iter().flat_map(|&setting| ["--set", setting]).collect();
-    Broker::own(&options).unwrap_or_else(Broker::start)
+    Broker::try_own(&options).unwrap_or_else(Broker::start)
 }
 
 #[test]

@@ -15,7 +15,7 @@ use crate::raw::{Connection, error_name};
 /// Runs `test` on a broker whose transactions have epochs of their own, and on one that serves them as before KIP-890.
 fn with_both_versions(test: impl AsyncFn(Client)) {
     for level in [2, 0] {
-        let Some(broker) = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
+        let Some(broker) = Broker::try_own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
         let update = FeatureUpdateKey::default()
             .with_feature(StrBytes::from_static_str("transaction.version"))
             .with_max_version_level(level)

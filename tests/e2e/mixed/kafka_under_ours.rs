@@ -39,7 +39,7 @@ fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
 /// begin with a checkpoint.
 #[test]
 fn nodes_of_both_kinds_go_and_come_back() {
-    let Some(mut ours) = Broker::own(&["--set", MANY_CHECKPOINTS]) else { return };
+    let Some(mut ours) = Broker::try_own(&["--set", MANY_CHECKPOINTS]) else { return };
     for _ in 0..10 {
         output_of(&mut ottla(&ours, &["topic", "create", &unique("early")]), b"");
     }

@@ -45,7 +45,7 @@ fn until_both_serve(node: &Broker) -> serde_json::Value {
 
 /// Starts a broker of Ottla with the `options` that [`joining`] has returned.
 pub fn join(options: &[String]) -> Option<Broker> {
-    Broker::own(&options.iter().map(String::as_str).collect::<Vec<_>>())
+    Broker::try_own(&options.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 /// Two brokers share partitions and groups with Apache Kafka's broker, and forward what only a controller decides. Then the nodes take

@@ -7,7 +7,7 @@ use std::process::Command;
 use super::apache::{KafkaNode, ask};
 use super::ours_under_kafka::{join, joining, lower_features};
 use super::{TOPICS, eventually, lines_in, produce};
-use crate::harness::{Broker, OTTLA, unused_address};
+use crate::harness::{Broker, ottla_binary, unused_address};
 use crate::operators::http::{address_in, scrape};
 use crate::tools::{output_of, run};
 
@@ -40,7 +40,7 @@ impl Secured {
 
     /// Writes `text` to a topic as the user alice. Returns the error that `ottla produce` prints.
     fn write(&self, password: &str, topic: &str, text: &str) -> Result<(), String> {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(["produce", topic, "--bootstrap", &self.logins, "--as", "alice"]).env("OTTLA_PASSWORD", password);
         let ended = run(&mut command, text.as_bytes());
         if ended.status.success() { Ok(()) } else { Err(String::from_utf8(ended.stderr).unwrap()) }
@@ -81,7 +81,10 @@ fn users_rules_and_quotas_of_apache_kafka_hold_while_its_node_is_replaced() {
     produce(&kafkas, "kafkas", 0..100);
 
     kafka.stop();
-    output_of(Command::new(OTTLA).args(["doctor", "--replace-kafka", "--config"]).arg(kafka.settings_file()), b"");
+    output_of(
+        Command::new(ottla_binary()).args(["doctor", "--replace-kafka", "--config"]).arg(kafka.settings_file()),
+        b"",
+    );
     let mut ours = kafka.continue_as_ottla();
     secured.assert_enforces();
     produce(&ours, "kafkas", 100..200);

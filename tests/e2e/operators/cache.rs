@@ -113,7 +113,7 @@ fn cache_figures_follow_eviction_and_reads() {
 fn a_response_covers_a_limited_number_of_segments_and_the_command_line_repeats_the_request() {
     const SEGMENTS_MAX: usize = 1024;
     const PARTITIONS: usize = SEGMENTS_MAX + 6;
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let topic = unique("many");
     connection.create_topic(&topic, PARTITIONS as i32);

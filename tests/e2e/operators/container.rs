@@ -10,7 +10,7 @@ use std::sync::mpsc::Receiver;
 use rustix::process::{Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::harness::{OTTLA, PATIENCE, exits_in_time, lines_of, pid_of};
+use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of};
 use crate::replicas::network::{Network, address};
 
 const CONTAINERFILE: &str = include_str!("../../../packaging/Containerfile");
@@ -113,7 +113,12 @@ impl Container {
         command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").envs(of_image).envs(self.variables.clone());
         command.arg(format!("--net=/proc/{}/ns/net", self.network));
         command.args(["unshare", "--mount", "--propagation", "private", "--uts", "sh", "-c", ENTER, "sh"]);
-        command.arg(self.root.path()).args([OTTLA, self.volume, instruction("USER"), &format!("kafka-{}", self.id)]);
+        command.arg(self.root.path()).args([
+            ottla_binary(),
+            self.volume,
+            instruction("USER"),
+            &format!("kafka-{}", self.id),
+        ]);
         command.args(words).stdin(Stdio::null());
         command
     }

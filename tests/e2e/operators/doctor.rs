@@ -7,12 +7,12 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 use crate::tools::run;
 
 /// Runs `ottla doctor --json` with `options`, and returns its exit code and its findings.
 fn doctor(options: &[&str]) -> (i32, Vec<Value>) {
-    let ended = run(Command::new(OTTLA).args(["doctor", "--json"]).args(options), b"");
+    let ended = run(Command::new(ottla_binary()).args(["doctor", "--json"]).args(options), b"");
     let out = String::from_utf8(ended.stdout).unwrap();
     (ended.status.code().unwrap(), out.lines().map(|line| serde_json::from_str(line).expect(line)).collect())
 }
@@ -33,13 +33,13 @@ fn a_machine_without_problems_passes() {
         assert!(!texts(&findings, "OK", subject).is_empty(), "{subject}: {findings:?}");
     }
     assert!(!data.exists(), "the doctor must not create the log directory");
-    let ended = run(Command::new(OTTLA).args(["doctor", "--listen", "127.0.0.1:0", "--data"]).arg(&data), b"");
+    let ended = run(Command::new(ottla_binary()).args(["doctor", "--listen", "127.0.0.1:0", "--data"]).arg(&data), b"");
     assert!(String::from_utf8(ended.stdout).unwrap().starts_with("OK    config: "), "output without --json");
 }
 
 #[test]
 fn a_running_broker_is_reported() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let data = broker.data_dir();
     let listen = broker.bootstrap().to_owned();
     let (code, findings) = doctor(&["--data", data.to_str().unwrap(), "--listen", &listen]);

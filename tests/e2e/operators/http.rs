@@ -11,7 +11,7 @@ use crate::harness::{Broker, PATIENCE};
 /// Starts a broker that serves metrics, and returns it with the `HOST:PORT` of its HTTP endpoint. Returns `None` if the tests run
 /// against the running broker that `OTTLA_TEST_BOOTSTRAP` names.
 pub fn observed(options: &[&str]) -> Option<(Broker, String)> {
-    let broker = Broker::own(&[&["--metrics", "127.0.0.1:0"], options].concat())?;
+    let broker = Broker::try_own(&[&["--metrics", "127.0.0.1:0"], options].concat())?;
     let address = address_in(&broker.stderr()).expect("the broker must log the address of its metrics");
     Some((broker, address))
 }

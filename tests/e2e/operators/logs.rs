@@ -62,7 +62,7 @@ fn awaited_line(broker: &Broker, part: &str) {
 
 #[test]
 fn log_levels_change_while_the_broker_runs() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let kafkas = (6, false, false, 0);
     assert_eq!(level(&mut connection, "ottla_net"), ("INFO".to_owned(), kafkas));
@@ -83,7 +83,7 @@ fn log_levels_change_while_the_broker_runs() {
 /// The broker refuses invalid log levels with the errors and messages of Apache Kafka 4.3.
 #[test]
 fn invalid_log_levels_are_refused_as_kafka_does() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     let table = [
         (
@@ -127,7 +127,7 @@ fn invalid_log_levels_are_refused_as_kafka_does() {
 
 #[test]
 fn log_lines_can_be_json() {
-    let Some(mut broker) = Broker::own(&["--log-format", "json", "--log-level", "debug"]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--log-format", "json", "--log-level", "debug"]) else { return };
     drop(Connection::open(&broker));
     awaited_line(&broker, "connection closed");
     broker.stop();
@@ -143,7 +143,7 @@ fn log_lines_can_be_json() {
 
 #[test]
 fn connections_of_other_protocols_cannot_fill_the_log() {
-    let Some(mut broker) = Broker::own(&["--set", "num.network.threads=1"]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", "num.network.threads=1"]) else { return };
     let began = Instant::now();
     let mut peers: Vec<Connection> = (0..200).map(|_| Connection::open(&broker)).collect();
     for peer in &mut peers {

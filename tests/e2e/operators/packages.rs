@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::harness::{NEEDS_OPERATOR, OTTLA};
+use crate::harness::{NEEDS_OPERATOR, ottla_binary};
 use crate::tools::{available, output_of, run};
 
 /// Returns the text of the file `name` in the folder `packaging/`.
@@ -26,7 +26,8 @@ fn the_packaged_unit_uses_the_packaged_settings() {
     let started = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/ottla serve ")).unwrap();
     let options = started.replace("/etc/ottla/server.properties", settings.to_str().unwrap());
     let options = options.replace("127.0.0.1:9404", "127.0.0.1:0");
-    let examined = run(Command::new(OTTLA).args(["doctor", "--json", "--listen", "0"]).args(options.split(' ')), b"");
+    let examined =
+        run(Command::new(ottla_binary()).args(["doctor", "--json", "--listen", "0"]).args(options.split(' ')), b"");
     let findings = String::from_utf8(examined.stdout).unwrap();
     let findings: Vec<Value> = findings.lines().map(|line| serde_json::from_str(line).expect(line)).collect();
     let of = |subject: &str| findings.iter().filter(|finding| finding["subject"] == subject).collect::<Vec<_>>();
@@ -45,7 +46,7 @@ fn each_shell_has_completions() {
     for (shell, sign) in
         [("bash", "complete -F"), ("zsh", "#compdef ottla"), ("fish", "complete -c ottla"), ("elvish", "edit:")]
     {
-        let script = output_of(Command::new(OTTLA).args(["completions", shell]), b"");
+        let script = output_of(Command::new(ottla_binary()).args(["completions", shell]), b"");
         let text = String::from_utf8(script.clone()).unwrap();
         assert!(text.contains(sign) && text.contains("doctor") && text.contains("serve"), "{shell}: {text}");
         if shell == "bash" && available(Path::new("bash"), &["--version"]) {
@@ -57,7 +58,7 @@ fn each_shell_has_completions() {
 #[test]
 fn commands_have_manual_pages() {
     let pages = tempfile::tempdir().unwrap();
-    output_of(Command::new(OTTLA).arg("man-pages").arg(pages.path()), b"");
+    output_of(Command::new(ottla_binary()).arg("man-pages").arg(pages.path()), b"");
     for (page, text) in
         [("ottla.1", "ottla\\-serve(1)"), ("ottla-serve.1", "\\-\\-durable"), ("ottla-topic-create.1", "Examples")]
     {

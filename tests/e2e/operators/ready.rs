@@ -6,14 +6,14 @@ use std::process::{Command, Stdio};
 
 use super::http::{address_in, get, observed};
 use super::small_batch;
-use crate::harness::{Broker, OTTLA, PATIENCE, lines_of, serve};
+use crate::harness::{Broker, PATIENCE, lines_of, ottla_binary, serve};
 use crate::raw::Connection;
 use crate::syscalls::trace::{Tracer, strace_works};
 use crate::tools::run;
 
 #[test]
 fn a_broker_is_ready_only_when_its_logs_are_open() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 3);
     connection.produce("t", 0, small_batch()).unwrap();
@@ -86,7 +86,7 @@ fn a_broker_with_a_full_disk_is_ready() {
 fn the_command_line_checks_health() {
     let Some((mut broker, address)) = observed(&[]) else { return };
     let ask = |options: &[&str]| {
-        let ended = run(Command::new(OTTLA).args(["health", "--metrics", &address]).args(options), b"");
+        let ended = run(Command::new(ottla_binary()).args(["health", "--metrics", &address]).args(options), b"");
         (ended.status.code(), String::from_utf8(ended.stdout).unwrap())
     };
     assert_eq!(ask(&[]), (Some(0), "healthy\n".to_owned()));

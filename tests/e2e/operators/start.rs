@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use rustix::fs::{CWD, FileType, Mode, mknodat};
 use rustix::process::{Signal, kill_process};
 
-use crate::harness::{Broker, OTTLA, PATIENCE, exits_in_time, lines_of, pid_of, serve};
+use crate::harness::{Broker, PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of, serve};
 use crate::tools::run;
 
 const SECURE: &str = "# A broker with TLS.\nlisteners=SSL://127.0.0.1:0\nssl.keystore.location=/etc/keys.jks\n";
@@ -37,7 +37,7 @@ fn a_file_that_requires_tls_never_starts_a_broker_without_it() {
             served.status.code() == Some(1) && output.contains("listener SSL: ssl.keystore.location=/etc/keys.jks: "),
             "{how}: {output}"
         );
-        let examined = run(Command::new(OTTLA).args(["doctor", "--config"]).arg(&file), b"");
+        let examined = run(Command::new(ottla_binary()).args(["doctor", "--config"]).arg(&file), b"");
         let output = String::from_utf8(examined.stdout).unwrap();
         assert!(
             examined.status.code() == Some(1) && output.contains("FAIL  tls: listener SSL: ssl.keystore.location="),
@@ -58,7 +58,7 @@ fn an_environment_variable_that_is_not_utf_8_is_refused() {
 #[test]
 fn a_port_alone_listens_on_loopback_and_the_ready_line_has_the_absolute_path() {
     let home = tempfile::tempdir().unwrap();
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(["serve", "--listen", "0", "--data", "data"]).current_dir(home.path());
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let ready = lines_of(child.stdout.take().unwrap()).recv_timeout(PATIENCE);
@@ -68,7 +68,7 @@ fn a_port_alone_listens_on_loopback_and_the_ready_line_has_the_absolute_path() {
     let reported = format!("data in {},", home.path().join("data").display());
     assert!(ready.contains("ready on 127.0.0.1:") && ready.contains(&reported), "{ready}");
 
-    let refused = run(Command::new(OTTLA).args(["serve", "--listen", "PLAINTEXT://:9092"]), b"");
+    let refused = run(Command::new(ottla_binary()).args(["serve", "--listen", "PLAINTEXT://:9092"]), b"");
     let output = String::from_utf8(refused.stderr).unwrap();
     assert!(refused.status.code() == Some(2) && output.contains("HOST:PORT"), "{output}");
 }
@@ -77,7 +77,7 @@ fn a_port_alone_listens_on_loopback_and_the_ready_line_has_the_absolute_path() {
 #[test]
 fn a_broker_warns_of_open_doors() {
     let doors = |options: &[&str]| {
-        let broker = Broker::own(options)?;
+        let broker = Broker::try_own(options)?;
         let warnings: Vec<String> =
             broker.stderr().lines().filter(|line| line.contains("WARN")).map(str::to_owned).collect();
         Some((broker.ready_line().to_owned(), warnings))

@@ -32,7 +32,7 @@ use tempfile::TempDir;
 
 use super::LOOK_AGAIN;
 use crate::cli::json_lines;
-use crate::harness::{Broker, OTTLA, PATIENCE, Place};
+use crate::harness::{Broker, PATIENCE, Place, ottla_binary};
 use crate::sasl::{ADMIN, ADMIN_PASSWORD, password_file};
 use crate::tools::{output_of, run};
 
@@ -105,7 +105,7 @@ impl Cluster {
         }
         let node = Broker::own_at(place, &options.iter().map(String::as_str).collect::<Vec<_>>());
         if self.access == Access::Secure && self.nodes.is_empty() {
-            let mut invite = Command::new(OTTLA);
+            let mut invite = Command::new(ottla_binary());
             output_of(invite.current_dir(&self.secrets).args(["cert", "node", "--data"]).arg(node.data_dir()), b"");
             std::fs::copy(node.data_dir().join("tls/ca.pem"), secret("ca.pem")).unwrap();
         }
@@ -153,7 +153,7 @@ impl Cluster {
     }
 
     fn command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(args).args(["--bootstrap", self.nodes[self.asked as usize - 1].bootstrap()]);
         if self.access == Access::Secure {
             command.arg("--ca").arg(self.secrets.path().join("ca.pem"));

@@ -22,10 +22,10 @@ const ENDLESS_SESSION: [&str; 2] = ["--set", "broker.session.timeout.ms=3600000"
 
 /// Starts one node with each of these options, and without the short sessions of other tests.
 fn start(options: &[&[&str]]) -> Option<Nodes> {
-    let mut nodes = Nodes::of(vec![Broker::own(options[0])?]);
+    let mut nodes = Nodes::of(vec![Broker::try_own(options[0])?]);
     let first = nodes.node(1).bootstrap().to_owned();
     for options in &options[1..] {
-        nodes.add(Broker::own(&[options, &["--join", &first][..]].concat())?);
+        nodes.add(Broker::try_own(&[options, &["--join", &first][..]].concat())?);
     }
     Some(nodes)
 }
@@ -162,9 +162,9 @@ fn leaders_return_to_their_preferred_nodes_after_a_restart_of_all() {
 #[test]
 fn without_a_controller_a_leader_acknowledges_as_long_as_its_followers_copy() {
     let role = |roles| ["--set", roles];
-    let Some(first) = Broker::own(&role("process.roles=controller")) else { return };
+    let Some(first) = Broker::try_own(&role("process.roles=controller")) else { return };
     let joining = [&role("process.roles=broker")[..], &["--join", first.bootstrap()]].concat();
-    let brokers = [(); 2].map(|()| Broker::own(&joining).unwrap());
+    let brokers = [(); 2].map(|()| Broker::try_own(&joining).unwrap());
     let mut nodes = Nodes::of([first].into_iter().chain(brokers).collect());
     let (topic, single) = (create(&nodes, 2, &[&[2, 3]]), create(&nodes, 2, &[&[2]]));
     [&topic, &single].iter().for_each(|topic| write_until(nodes.node(2), (topic, 0), -1, None));

@@ -12,7 +12,7 @@ const SELECTOR: &str = "replica.selector.class=org.apache.kafka.common.replica.R
 
 #[test]
 fn librdkafka_reads_from_the_follower_in_its_rack() {
-    if !available(Path::new("kcat"), &["-V"]) || Broker::own(&[]).is_none() {
+    if !available(Path::new("kcat"), &["-V"]) || Broker::try_own(&[]).is_none() {
         return;
     }
     let nodes = Nodes::start_at(3, |id| {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{Nodes, signal};
 use crate::batch::{self, Identity, Record};
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, OTTLA, PATIENCE, Place};
+use crate::harness::{Broker, PATIENCE, Place, ottla_binary};
 use crate::operators::http::{address_in, get};
 use crate::raw::Connection;
 use crate::tools::output_of;
@@ -52,7 +52,7 @@ fn nodes_keep_their_records_when_one_controller_continues_alone() {
     assert!(before.iter().all(|led| led.len() == 2), "each node leads two partitions");
     (1..=5).for_each(|node| nodes.node_mut(node).kill());
 
-    let mut recover = Command::new(OTTLA);
+    let mut recover = Command::new(ottla_binary());
     recover.args(["cluster", "recover", "--yes", "--data"]).arg(nodes.node(1).data_dir());
     let said = String::from_utf8(output_of(&mut recover, b"")).unwrap();
     assert!(said.contains("node 1 is now the only controller") && said.contains("the nodes 2, 3, 4, 5."), "{said}");

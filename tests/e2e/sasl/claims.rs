@@ -79,7 +79,7 @@ fn a_login_at_a_starting_node_is_no_good_for_requests_of_clients() {
     let start = |address: &str, more: &[&str]| {
         let listeners = format!("listeners=SASL_PLAINTEXT://{address}");
         let settings = ["--set", &listeners, "--set", "sasl.enabled.mechanisms=PLAIN", "--set", users];
-        Broker::own(&[&settings[..], &["--as", ADMIN, "--password-file", &file], more].concat())
+        Broker::try_own(&[&settings[..], &["--as", ADMIN, "--password-file", &file], more].concat())
     };
     let Some(mut first) = start(&addresses[0], &[]) else { return };
     let mut second = start(&addresses[1], &["--join", &addresses[0], "--set", "process.roles=broker"]).unwrap();

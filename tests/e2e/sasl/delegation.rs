@@ -5,7 +5,7 @@ use std::process::Output;
 
 use super::{ADMIN, ADMIN_PASSWORD, ottla_as, password_file};
 use crate::cli::json_lines;
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 use crate::tools::{kafka_tool, output_of, run};
 
 /// Writes a file with properties for a client that logs in by SCRAM, and returns its path.
@@ -43,7 +43,7 @@ fn a_token_stands_for_its_owner_until_it_ends() {
     let file = password_file(home.path(), "admin", ADMIN_PASSWORD);
     let options = ["--login", "--as", ADMIN, "--password-file", file.to_str().unwrap()];
     let secret = ["--set", "delegation.token.secret.key=s3cret-of-tokens"];
-    let Some(mut broker) = Broker::own(&[&options[..], &secret].concat()) else { return };
+    let Some(mut broker) = Broker::try_own(&[&options[..], &secret].concat()) else { return };
     let admin = properties(home.path(), "admin.properties", ADMIN, ADMIN_PASSWORD, "");
     let create = ["--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob"];
     let Some(created) = token_tool(&broker, &admin, &create) else { return };
@@ -52,7 +52,7 @@ fn a_token_stands_for_its_owner_until_it_ends() {
     let token = properties(home.path(), "token.properties", &id, &hmac, " tokenauth=\"true\"");
     let list = |broker: &Broker| {
         let words = ["topic", "list", "--bootstrap", broker.bootstrap(), "--command-config", &token];
-        run(std::process::Command::new(OTTLA).args(words), b"").status.code()
+        run(std::process::Command::new(ottla_binary()).args(words), b"").status.code()
     };
     assert_eq!(list(&broker), Some(0));
     let refused = all_of(&token_tool(&broker, &token, &create).unwrap());
@@ -81,7 +81,7 @@ fn a_requester_sees_the_token_that_it_made_for_somebody_else_but_cannot_renew_it
     let log = home.path().join("audit.log");
     let audit = format!("ottla.audit.log={}", log.display());
     let settings = settings.iter().copied().chain([audit.as_str()]).flat_map(|setting| ["--set", setting]);
-    let Some(mut broker) = Broker::own(&login.into_iter().chain(settings).collect::<Vec<_>>()) else { return };
+    let Some(mut broker) = Broker::try_own(&login.into_iter().chain(settings).collect::<Vec<_>>()) else { return };
     for user in ["service", "eve"] {
         output_of(&mut ottla_as((ADMIN, ADMIN_PASSWORD), &broker, &["user", "add", user]), b"s3cret\n");
     }

@@ -13,7 +13,7 @@ use super::key_server::{KeyServer, Reply};
 use super::password_file;
 use super::tokens::Provider;
 use crate::cli::json_lines;
-use crate::harness::{Broker, OTTLA, Place, unused_address};
+use crate::harness::{Broker, Place, ottla_binary, unused_address};
 use crate::operators::http::{get, observed};
 use crate::raw::{Connection, error_name};
 use crate::tls::certificates::{Certificates, now_ms};
@@ -148,7 +148,12 @@ fn keys_come_through_the_proxy_of_the_environment() {
     let server = KeyServer::encrypted(Reply::Document(provider.keys()), &certificates);
     let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
     let mut command = Command::new("env");
-    command.args(["-i", &format!("HTTPS_PROXY=http://{}", server.behind_proxy("id.invalid:443")), OTTLA, "serve"]);
+    command.args([
+        "-i",
+        &format!("HTTPS_PROXY=http://{}", server.behind_proxy("id.invalid:443")),
+        ottla_binary(),
+        "serve",
+    ]);
     let listener = format!("listeners=SASL_PLAINTEXT://{address}");
     let url = "sasl.oauthbearer.jwks.endpoint.url=https://id.invalid/keys";
     let trusting = trusting(&certificates);

@@ -40,7 +40,7 @@ fn options(settings: &[String]) -> Vec<String> {
 }
 
 fn start(options: &[String]) -> Option<Broker> {
-    Broker::own(&options.iter().map(String::as_str).collect::<Vec<_>>())
+    Broker::try_own(&options.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 #[test]

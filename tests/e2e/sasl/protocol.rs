@@ -14,7 +14,7 @@ const GOOD: &[u8] = b"\0alice\0s3cret";
 fn start(more: &[&str]) -> Option<Broker> {
     let jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config=x.PlainLoginModule required user_alice=s3cret user_bob=other;";
     let settings = ["listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", jaas];
-    Broker::own(&settings.iter().chain(more).flat_map(|setting| ["--set", setting]).collect::<Vec<_>>())
+    Broker::try_own(&settings.iter().chain(more).flat_map(|setting| ["--set", setting]).collect::<Vec<_>>())
 }
 
 fn handshake(mechanism: &'static str) -> SaslHandshakeRequest {

@@ -22,7 +22,7 @@ fn users_are_added_and_removed_by_kafkas_tool_and_by_ours() {
     let home = tempfile::tempdir().unwrap();
     let first = password_file(home.path(), "first", ADMIN_PASSWORD);
     let first = format!("SCRAM-SHA-512=[name={ADMIN},passwordfile={}]", first.display());
-    let Some(mut broker) = Broker::own(&["--login", "--add-scram", &first]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--login", "--add-scram", &first]) else { return };
     assert!(
         broker.ready_line().contains("(unencrypted, login by SCRAM-SHA-256 or SCRAM-SHA-512)"),
         "{}",
@@ -89,7 +89,7 @@ fn users_wait_for_their_login_until_the_logs_are_open_whether_they_exist_or_not(
     let home = tempfile::tempdir().unwrap();
     let first = password_file(home.path(), "first", ADMIN_PASSWORD);
     let first = format!("SCRAM-SHA-512=[name={ADMIN},passwordfile={}]", first.display());
-    let Some(mut broker) = Broker::own(&["--login", "--add-scram", &first]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--login", "--add-scram", &first]) else { return };
     let address = broker.bootstrap().to_owned();
     broker.stop();
     // Opening the checkpoint, a pipe without a writer, blocks the recovery until the test opens the other end.

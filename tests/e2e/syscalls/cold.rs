@@ -43,7 +43,7 @@ fn filled(connection: &mut Connection) -> String {
 
 #[test]
 fn the_lookup_of_a_cold_fetch_runs_on_another_thread() {
-    let Some(broker) = strace_works().then(|| Broker::own(&[])).flatten() else { return };
+    let Some(broker) = strace_works().then(|| Broker::try_own(&[])).flatten() else { return };
     let mut connection = Connection::open(&broker);
     let topic = filled(&mut connection);
     let opening = fetch_request(&topic, 0, BATCHES, 1 << 20).with_session_epoch(0);
@@ -67,7 +67,7 @@ fn the_lookup_of_a_cold_fetch_runs_on_another_thread() {
 
 #[test]
 fn the_lookup_of_a_parked_cold_fetch_runs_on_another_thread() {
-    let Some(broker) = strace_works().then(|| Broker::own(&[])).flatten() else { return };
+    let Some(broker) = strace_works().then(|| Broker::try_own(&[])).flatten() else { return };
     let mut writer = Connection::open(&broker);
     let topic = filled(&mut writer);
     // The last two batches have fewer than `min_bytes`, so the fetch is parked.
@@ -103,7 +103,7 @@ fn the_lookup_of_a_parked_cold_fetch_runs_on_another_thread() {
 #[test]
 fn the_event_loop_serves_others_while_a_fetch_waits_for_the_disk() {
     let options = ["--set", "num.network.threads=1"];
-    let Some(broker) = strace_works().then(|| Broker::own(&options)).flatten() else { return };
+    let Some(broker) = strace_works().then(|| Broker::try_own(&options)).flatten() else { return };
     let mut connection = Connection::open(&broker);
     let topic = filled(&mut connection);
     let opening = fetch_request(&topic, 0, BATCHES, 20_000).with_session_epoch(0);

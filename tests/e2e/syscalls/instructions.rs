@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Signal, kill_process};
 
 use crate::batch::{self, Identity, Record};
-use crate::harness::{OTTLA, PATIENCE, exits_in_time, lines_of, pid_of};
+use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of};
 use crate::raw::Connection;
 use crate::tools::available;
 
@@ -70,7 +70,7 @@ fn instructions(kind: Option<&Kind>) -> u64 {
     let home = tempfile::tempdir().unwrap();
     let (counts, output) = (home.path().join("counts"), home.path().join("stderr"));
     let child = Command::new("valgrind")
-        .args(["--tool=callgrind", &format!("--callgrind-out-file={}", counts.display()), OTTLA, "serve"])
+        .args(["--tool=callgrind", &format!("--callgrind-out-file={}", counts.display()), ottla_binary(), "serve"])
         .args(["--set", "num.network.threads=1", "--listen", "127.0.0.1:0", "--data"])
         .arg(home.path().join("data"))
         .stdin(Stdio::null())

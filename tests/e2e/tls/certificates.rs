@@ -11,7 +11,7 @@ use ::tls::rustls::pki_types::pem::PemObject as _;
 use host::Disk;
 use tempfile::TempDir;
 
-use crate::harness::{Broker, OTTLA};
+use crate::harness::{Broker, ottla_binary};
 
 pub const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
@@ -110,7 +110,7 @@ impl Access {
     /// Returns the command `ottla` with the arguments `words` and the options for an encrypted connection to the broker at
     /// `bootstrap`.
     pub fn ottla(&self, bootstrap: &str, words: &[&str]) -> Command {
-        let mut command = Command::new(OTTLA);
+        let mut command = Command::new(ottla_binary());
         command.args(words).args(["--bootstrap", bootstrap, "--ca", &self.ca_file]);
         command.args(self.cert_file.iter().flat_map(|file| ["--cert", file]));
         command
@@ -121,7 +121,7 @@ impl Access {
 /// run against the running broker that `OTTLA_TEST_BOOTSTRAP` names.
 pub fn start_broker(settings: &[&str]) -> Option<Broker> {
     let settings = [&["listeners=SSL://127.0.0.1:0"], settings].concat();
-    Broker::own(&settings.iter().flat_map(|setting| ["--set", setting]).collect::<Vec<_>>())
+    Broker::try_own(&settings.iter().flat_map(|setting| ["--set", setting]).collect::<Vec<_>>())
 }
 
 /// Returns the certificate in the PEM file `file`.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use crate::cli::json_lines;
-use crate::harness::{Broker, OTTLA, PATIENCE, Place, unused_address};
+use crate::harness::{Broker, PATIENCE, Place, ottla_binary, unused_address};
 use crate::tools::run;
 
 const PAGE: &str = include_str!("../../../docs/secure-cluster.md");
@@ -79,7 +79,7 @@ impl Operator {
     }
 
     fn command(&self, line: &str) -> Command {
-        let (home, bin) = (self.home.path().display(), Path::new(OTTLA).parent().unwrap().display());
+        let (home, bin) = (self.home.path().display(), Path::new(ottla_binary()).parent().unwrap().display());
         let script = format!("cd '{home}'; PATH='{bin}':$PATH\n{}\n{line}", self.variables.join("\n"));
         let mut script = script.replace("/var/lib/ottla", self.data(node_of(line)).to_str().unwrap());
         for (node, address) in (1..).zip(&self.addresses) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::certificates::start_broker;
-use crate::harness::OTTLA;
+use crate::harness::ottla_binary;
 use crate::tools::{available, kafka_tool, output_of};
 
 const PASSWORD: &str = "test-password";
@@ -53,7 +53,7 @@ fn use_stores_of(store_type: &str) {
 
     let options = ["--command-config", &client_properties];
     let create = ["topic", "create", "from-ottla", "--bootstrap", broker.bootstrap()];
-    output_of(Command::new(OTTLA).args(create).args(options), b"");
+    output_of(Command::new(ottla_binary()).args(create).args(options), b"");
     let Some(mut topics) = kafka_tool("org.apache.kafka.tools.TopicCommand") else { return };
     let list = ["--list", "--bootstrap-server", broker.bootstrap()];
     assert_eq!(output_of(topics.args(list).args(options), b""), b"from-ottla\n");

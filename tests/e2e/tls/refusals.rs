@@ -8,7 +8,7 @@ use kafka_protocol::messages::ApiVersionsRequest;
 
 use super::certificates::{Access, Certificates, DAY_MS, now_ms};
 use super::handshake::alert_of;
-use crate::harness::{Broker, OTTLA, PATIENCE};
+use crate::harness::{Broker, PATIENCE, ottla_binary};
 use crate::raw::{Connection, framed};
 use crate::tools::run;
 
@@ -85,14 +85,14 @@ fn an_encrypted_port_closes_plaintext_connections_without_an_alert() {
     plaintext.send(&framed(3, 1, &ApiVersionsRequest::default())).unwrap();
     assert!(plaintext.closes_within(PATIENCE), "the broker must close the connection without sending a byte");
 
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(LIST).args(["--bootstrap", broker.bootstrap()]);
     assert_refused(broker, command, "--tls", "does not use TLS on this encrypted listener");
 }
 
 #[test]
 fn a_plaintext_port_refuses_encrypted_connections() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let certificates = Certificates::new();
     let command = certificates.anonymous().ottla(broker.bootstrap(), &LIST);
     assert_refused(broker, command, "port is not encrypted", "TLS");

@@ -18,8 +18,8 @@ fn open_to_others(broker: &Broker) -> Vec<PathBuf> {
 
 #[test]
 fn only_the_owner_reads_new_and_existing_metadata() {
-    let Some(mut first) = Broker::own(&[]) else { return };
-    let mut second = Broker::own(&["--join", first.bootstrap()]).unwrap();
+    let Some(mut first) = Broker::try_own(&[]) else { return };
+    let mut second = Broker::try_own(&["--join", first.bootstrap()]).unwrap();
     output_of(&mut ottla(&first, &["user", "add", "alice"]), b"s3cret-of-alice");
     assert!(second.stop().success() && first.stop().success());
     assert_eq!([open_to_others(&first), open_to_others(&second)].concat(), [] as [PathBuf; 0]);

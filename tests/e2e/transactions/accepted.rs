@@ -43,7 +43,7 @@ fn announce(connection: &mut Connection, identity: Identity) -> String {
 /// The committer of Flink's sink keeps one connection, while each of its writers opens a new one.
 #[test]
 fn a_transaction_goes_on_over_any_connection() {
-    let Some(broker) = Broker::own(&SMALL) else { return };
+    let Some(broker) = Broker::try_own(&SMALL) else { return };
     let (mut first, mut second) = (Connection::open(&broker), Connection::open(&broker));
     first.create_topic("t", 2);
     second.topics();
@@ -61,7 +61,7 @@ fn a_transaction_goes_on_over_any_connection() {
 
 #[test]
 fn offsets_are_announced_before_any_client_has_looked_for_a_group() {
-    let Some(broker) = Broker::own(&SMALL) else { return };
+    let Some(broker) = Broker::try_own(&SMALL) else { return };
     let mut writer = Writer::start(&broker, "writer", 600_000);
     assert_eq!(announce(&mut Connection::open(&broker), writer.identity()), "None");
     writer.commit();
@@ -70,7 +70,7 @@ fn offsets_are_announced_before_any_client_has_looked_for_a_group() {
 /// `ClassicGroup.validateOffsetCommit` in Kafka doesn't check the state of the group for a transaction.
 #[test]
 fn a_member_commits_offsets_in_a_transaction_between_its_join_and_its_sync() {
-    let Some(broker) = Broker::own(&[&SMALL[..], &["--set", "group.initial.rebalance.delay.ms=0"]].concat()) else {
+    let Some(broker) = Broker::try_own(&[&SMALL[..], &["--set", "group.initial.rebalance.delay.ms=0"]].concat()) else {
         return;
     };
     let mut connection = Connection::open(&broker);
@@ -100,7 +100,7 @@ fn a_member_commits_offsets_in_a_transaction_between_its_join_and_its_sync() {
 /// KIP-360: franz-go recovers in this way, and ends if it is fenced.
 #[test]
 fn a_sole_producer_recovers_from_an_open_and_from_a_timed_out_transaction() {
-    let Some(broker) = Broker::own(&SMALL) else { return };
+    let Some(broker) = Broker::try_own(&SMALL) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     for (id, timeout_ms) in [("open", 600_000), ("timed out", 1)] {
@@ -127,7 +127,7 @@ fn a_sole_producer_recovers_from_an_open_and_from_a_timed_out_transaction() {
 #[test]
 fn the_later_offset_of_overlapping_transactions_counts_also_after_a_start_and_a_compaction() {
     let cleaning = ["offsets.topic.segment.bytes=1048576", "log.cleaner.backoff.ms=20"].map(|key| ["--set", key]);
-    let Some(mut broker) = Broker::own(&[&SMALL[..], cleaning.as_flattened()].concat()) else { return };
+    let Some(mut broker) = Broker::try_own(&[&SMALL[..], cleaning.as_flattened()].concat()) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let mut writers = ["first", "second"].map(|id| Writer::start(&broker, id, 600_000));

@@ -81,7 +81,7 @@ impl Drop for Counting {
 
 #[test]
 fn streams_count_exactly_once_through_kills_of_the_broker_and_the_application() {
-    let Some(mut broker) = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
+    let Some(mut broker) = Broker::try_own(&["--set", "group.initial.rebalance.delay.ms=0"]) else { return };
     let started = Counting::start(broker.bootstrap().to_owned(), &broker);
     let Some(mut counting) = started else { return };
     counting.write(&broker);

@@ -21,7 +21,7 @@ fn flink_writes_each_record_once_with_a_committer_that_is_not_chained() {
     if !is_fresh("flink", &["Sink.java"]) || !available(Path::new("java"), &["-version"]) {
         return;
     }
-    let Some(broker) = Broker::own(&["--set", "transaction.state.log.num.partitions=2"]) else { return };
+    let Some(broker) = Broker::try_own(&["--set", "transaction.state.log.num.partitions=2"]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("numbers", 1);
     let path = format!("{}:{}/*", installed("flink").display(), installed("flink-jars/libs").display());

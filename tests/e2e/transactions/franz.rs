@@ -110,7 +110,7 @@ fn franz_go_copies_each_record_once_although_a_member_is_killed_in_a_transaction
         return;
     }
     let settings = ["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"];
-    let Some(mut broker) = Broker::own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
+    let Some(mut broker) = Broker::try_own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("numbers", PARTITIONS);
     connection.create_topic("copies", 1);

@@ -15,7 +15,7 @@ const ON_THREE_NODES: usize = 20;
 fn records_are_processed_once_while_one_node_and_its_clients_are_killed() {
     let settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3"];
     let more = ["--set", "transaction.state.log.num.partitions=3"];
-    let Some(broker) = Broker::own(&[&settings[..], &more].concat()) else { return };
+    let Some(broker) = Broker::try_own(&[&settings[..], &more].concat()) else { return };
     kill(Nodes::of(vec![broker]), "transactions-one", ON_ONE_NODE);
 }
 

@@ -19,7 +19,7 @@ use crate::tools::output_of;
 /// when its time is over, so that it doesn't hold up consumers for ever.
 #[test]
 fn an_open_transaction_survives_a_kill_and_ends_at_its_time_out() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let mut writer = Writer::start(&broker, "writer", 2000);
@@ -42,7 +42,7 @@ fn an_open_transaction_survives_a_kill_and_ends_at_its_time_out() {
 /// A batch that says that it belongs to a transaction, of a producer that has none, would hold up consumers for ever.
 #[test]
 fn a_batch_without_an_open_transaction_is_refused() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let identity = Writer::start(&broker, "writer", 60_000).identity();
@@ -57,7 +57,7 @@ fn a_batch_without_an_open_transaction_is_refused() {
 /// `ottla txn` shows which producer holds back the consumers of committed records, and ends its transaction.
 #[test]
 fn the_transaction_that_holds_back_consumers_is_found_and_aborted() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     Writer::start(&broker, "writer", 600_000).write("t", 0, &[Record::of("in doubt")]);
@@ -81,7 +81,7 @@ fn the_transaction_that_holds_back_consumers_is_found_and_aborted() {
 /// A removed or emptied `.txnindex` file once made consumers of committed records read aborted ones, too.
 #[test]
 fn a_lost_index_of_aborted_transactions_is_rebuilt() {
-    let Some(mut broker) = Broker::own(&[]) else { return };
+    let Some(mut broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let mut writer = Writer::start(&broker, "writer", 60_000);

@@ -81,7 +81,7 @@ fn written(
 
 #[test]
 fn requests_without_an_open_transaction_get_kafkas_errors() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 2);
     let identity = Writer::start(&broker, "writer", 60_000).identity();
@@ -106,7 +106,7 @@ fn requests_without_an_open_transaction_get_kafkas_errors() {
 
 #[test]
 fn requests_that_contradict_the_open_transaction_get_kafkas_errors() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 2);
     let mut writer = Writer::start(&broker, "writer", 60_000);
@@ -146,7 +146,7 @@ fn requests_that_contradict_the_open_transaction_get_kafkas_errors() {
 /// Otherwise a client could write into the transaction of somebody else.
 #[test]
 fn a_request_with_the_transactions_of_two_producers_is_refused_whole() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 2);
     let mut writer = Writer::start(&broker, "writer", 60_000);
@@ -169,7 +169,7 @@ fn a_request_with_the_transactions_of_two_producers_is_refused_whole() {
 /// A coordinator that has lost its partition may still send markers.
 #[test]
 fn markers_of_an_earlier_coordinator_are_refused() {
-    let Some(broker) = Broker::own(&[]) else { return };
+    let Some(broker) = Broker::try_own(&[]) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let mut marked = |coordinator_epoch: i32| {

@@ -68,7 +68,7 @@ fn transactions_are_whole_whatever_the_network_does_to_their_requests() {
     };
     let partitions = format!("offsets.topic.num.partitions={OFFSETS_PARTITIONS}");
     let settings = ["--set", &partitions, "--set", "transaction.state.log.num.partitions=8"];
-    let Some(broker) = Broker::own(&settings) else { return };
+    let Some(broker) = Broker::try_own(&settings) else { return };
     let mut connection = Connection::open(&broker);
     connection.create_topic("inputs", TRANSACTIONS as i32 + 1);
     // Creates the topics that store offsets and transactions.

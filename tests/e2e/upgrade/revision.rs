@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::harness::OTTLA;
+use crate::harness::ottla_binary;
 use crate::tools::output_of;
 
 /// Returns the path of the `ottla` binary of the revision that `OTTLA_UPGRADE_FROM` names, or of the present one if the variable
@@ -12,7 +12,7 @@ use crate::tools::output_of;
 pub fn program() -> PathBuf {
     match std::env::var("OTTLA_UPGRADE_FROM") {
         Ok(revision) => built(&revision),
-        Err(_) => PathBuf::from(OTTLA),
+        Err(_) => PathBuf::from(ottla_binary()),
     }
 }
 
@@ -22,7 +22,7 @@ fn built(revision: &str) -> PathBuf {
     let commit = git(&["rev-parse", "--verify", &format!("{revision}^{{commit}}")]);
     let commit = String::from_utf8(commit).unwrap().trim().to_owned();
     // All revisions share one target directory, because they have most dependencies in common.
-    let upgrade = Path::new(OTTLA).ancestors().nth(2).unwrap().join("upgrade");
+    let upgrade = Path::new(ottla_binary()).ancestors().nth(2).unwrap().join("upgrade");
     let (source, target) = (upgrade.join(&commit), upgrade.join("target"));
     let program = source.join("ottla");
     if program.exists() {

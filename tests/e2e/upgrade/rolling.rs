@@ -12,7 +12,7 @@ use client::{NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
 use super::home::{ANY_PORT, Home, Server};
 use super::revision;
 use crate::configs::TOPIC;
-use crate::harness::{OTTLA, PATIENCE};
+use crate::harness::{PATIENCE, ottla_binary};
 use crate::library::{block_on, connect, try_read_all};
 use crate::raw::Connection;
 use crate::storm::SetOnDrop;
@@ -63,7 +63,7 @@ fn three_nodes_are_upgraded_one_by_one_under_load() {
         for (home, node) in homes.iter().zip(&mut nodes) {
             let address = node.address().to_owned();
             node.stop();
-            *node = Server::start_on(Path::new(OTTLA), home, &address, &[]);
+            *node = Server::start_on(Path::new(ottla_binary()), home, &address, &[]);
             await_records(&accepted);
         }
         drop(end);

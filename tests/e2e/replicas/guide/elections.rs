@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::{Access, Cluster, TOPIC, ids};
-use crate::harness::{OTTLA, Place};
+use crate::harness::{Place, ottla_binary};
 use crate::tools::output_of;
 
 /// The brokers of a cluster whose first node is its only controller.
@@ -89,7 +89,7 @@ fn records_survive_a_recovery_from_a_controller_that_lagged() {
     }
 
     cluster.kill(&[1, 2, 3, 4]);
-    let mut recover = Command::new(OTTLA);
+    let mut recover = Command::new(ottla_binary());
     output_of(recover.args(["cluster", "recover", "--yes", "--data"]).arg(cluster.node(lagging).data_dir()), b"");
     cluster.node(lagging).set_options(role("controller"));
     cluster.restart(&[lagging]);
@@ -108,7 +108,7 @@ fn records_survive_a_recovery_from_a_controller_that_lagged() {
 fn the_last_node_serves_after_a_recovery_and_an_election() {
     let mut cluster = Cluster::start(Access::Open, &[]);
     cluster.kill(&[1, 2, 3]);
-    let mut recover = Command::new(OTTLA);
+    let mut recover = Command::new(ottla_binary());
     output_of(recover.args(["cluster", "recover", "--yes", "--data"]).arg(cluster.node(1).data_dir()), b"");
     cluster.restart(&[1]);
     until_waiting(&cluster, "3 partitions wait for nodes 2, 3");

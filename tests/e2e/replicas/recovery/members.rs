@@ -26,7 +26,7 @@ fn options_with(more: &[&str]) -> Vec<String> {
 }
 
 fn start_with(more: &[&str]) -> Option<Broker> {
-    Broker::own(&[&options()[..], more].concat())
+    Broker::try_own(&[&options()[..], more].concat())
 }
 
 /// Runs a node on `data` at `address`, which must end by itself.
@@ -212,7 +212,7 @@ fn a_node_that_replaces_a_running_one_is_told_only_to_wait() {
     let Some(mut nodes) = Nodes::start_with(2, &["--set", "broker.session.timeout.ms=4000"]) else { return };
     // A frozen process keeps its session, as a machine does that has lost power.
     signal(nodes.node(2), Signal::STOP);
-    let Some(new) = Broker::own(&["--join", nodes.node(1).bootstrap(), "--set", "node.id=2"]) else { return };
+    let Some(new) = Broker::try_own(&["--join", nodes.node(1).bootstrap(), "--set", "node.id=2"]) else { return };
     nodes.node_mut(2).kill();
     let logs = new.stderr() + &nodes.node(1).stderr();
     assert!(!logs.contains("another node.id") && !logs.contains("of its own"), "{logs}");

@@ -3,24 +3,22 @@
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
-use std::net::{TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddrV4, TcpStream};
 use std::ops::Range;
+use std::os::linux::net::SocketAddrExt as _;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::mpsc;
+use std::sync::{LazyLock, Mutex, mpsc};
 use std::thread;
-use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::net::sockopt::set_socket_reuseaddr;
+use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
 use tempfile::TempDir;
-
-/// The longest time that a test waits for any single event. Only a failing test reaches it.
-pub const PATIENCE: Duration = Duration::from_secs(60);
-
-/// The path of the `ottla` binary under test.
-pub const OTTLA: &str = env!("CARGO_BIN_EXE_ottla");
+pub use testkit::PATIENCE;
 
 /// The exit code of a broker that must not be started again before the operator has changed the cluster (docs/operations.md).
 pub const NEEDS_OPERATOR: i32 = 78;
@@ -81,13 +79,10 @@ impl Broker {
     }
 
     /// Starts the `ottla` binary with more `options` of `ottla serve`, for tests that read its files, restart it or need
-    /// settings. Returns `None`, with a note on stderr, when the tests run against a broker that `OTTLA_TEST_BOOTSTRAP` names.
-    pub fn own(options: &[&str]) -> Option<Broker> {
-        if outside().is_some() {
-            eprintln!("skipped: this test has to start its own broker");
-            return None;
-        }
-        Some(Broker::launch(options))
+    /// settings. The test is not run if the tests are to use a broker that `OTTLA_TEST_BOOTSTRAP` names.
+    pub fn own(options: &[&str]) -> Broker {
+        require_own_broker();
+        Broker::launch(options)
     }
 
     /// Starts a broker like [`Broker::own`] at another place.
@@ -96,15 +91,22 @@ impl Broker {
     }
 
     /// Starts a broker like [`Broker::own`], with one log directory for each of `names` below [`Broker::home`].
-    pub fn with_dirs(names: &[&str], options: &[&str]) -> Option<Broker> {
-        if outside().is_some() {
-            eprintln!("skipped: this test has to start its own broker");
-            return None;
-        }
+    pub fn with_dirs(names: &[&str], options: &[&str]) -> Broker {
+        require_own_broker();
         let home = home();
         let dirs = names.iter().flat_map(|name| ["--data".to_owned(), home.path().join(name).display().to_string()]);
         let options = dirs.chain(options.iter().map(|&option| option.to_owned())).collect();
-        Some(Broker::launch_in(home, Place::default(), options))
+        Broker::launch_in(home, Place::default(), options)
+    }
+
+    /// Starts a broker like [`Broker::own`].
+    pub fn try_own(options: &[&str]) -> Option<Broker> {
+        Some(Broker::own(options))
+    }
+
+    /// Starts a broker like [`Broker::with_dirs`].
+    pub fn try_with_dirs(names: &[&str], options: &[&str]) -> Option<Broker> {
+        Some(Broker::with_dirs(names, options))
     }
 
     /// Starts the `ottla` binary on `data`, the data directory of another broker that has stopped, and at its address.
@@ -181,11 +183,7 @@ impl Broker {
         }
         let log = File::options().create(true).append(true).open(self.stderr_path()).unwrap();
         self.process = Some(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
-        let begun = Instant::now();
-        while TcpStream::connect(&self.bootstrap).is_err() {
-            assert!(begun.elapsed() < PATIENCE, "{command:?} doesn't listen");
-            thread::park_timeout(Duration::from_millis(20));
-        }
+        testkit::wait_until(&format!("{command:?} listens"), || TcpStream::connect(&self.bootstrap).is_ok());
     }
 
     /// Replaces the options of `ottla serve` with which the broker starts the next time, and returns the previous ones. A running
@@ -322,25 +320,64 @@ impl Drop for Broker {
     }
 }
 
+/// Returns the absolute path of the `ottla` binary under test: `OTTLA_BINARY`, or else the one that was built with the tests.
+pub fn ottla_binary() -> &'static str {
+    static GIVEN: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("OTTLA_BINARY").ok());
+    let path = GIVEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_ottla"));
+    assert!(Path::new(path).is_absolute(), "OTTLA_BINARY must be an absolute path, not `{path}`");
+    path
+}
+
+/// Ends the test as not run if the tests are to use a broker that already runs.
+pub fn require_own_broker() {
+    if outside().is_some() {
+        testkit::cannot_run("the test starts its own broker, but OTTLA_TEST_BOOTSTRAP is set");
+    }
+}
+
 /// Returns an address of this machine, `HOST:PORT`, on which nobody listens. See [`unused_port`].
 pub fn unused_address() -> String {
     format!("127.0.0.1:{}", unused_port())
 }
 
-/// Returns a port of 127.0.0.1 on which nobody listens. Linux gives it to no socket by itself, so a test can start several programs on it
-/// one after the other.
+/// Returns a port of 127.0.0.1 on which nobody listens. Neither Linux nor another test gives it to a socket while this process
+/// lives, so a test can start several programs on it one after the other.
 pub fn unused_port() -> u16 {
-    const PORTS: Range<u16> = 12_000..32_000;
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    // Tests of other processes may run at the same time, so each process begins at another port.
-    let begin = std::process::id().wrapping_mul(7919);
+    static RESERVED: Mutex<Range<u16>> = Mutex::new(0..0);
+    let mut reserved = RESERVED.lock().unwrap();
     loop {
-        let next = begin.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % PORTS.len() as u32;
-        let port = PORTS.start + next as u16;
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
-            return port;
+        match reserved.next() {
+            Some(port) if is_free(port) => return port,
+            Some(_) => {}
+            None => *reserved = reserve_ports(),
         }
     }
+}
+
+/// Reserves a block of ports below Linux's ephemeral range against all other test processes, until this process ends.
+fn reserve_ports() -> Range<u16> {
+    const FIRST: u16 = 12_000;
+    const BLOCK: u16 = 20;
+    const BLOCKS: u32 = 1000;
+    // Each process begins elsewhere, so that a client which outlives its test doesn't find the broker of the next test.
+    let blocks = (0..BLOCKS).map(|step| (std::process::id() + step) % BLOCKS);
+    for start in blocks.map(|block| FIRST + block as u16 * BLOCK) {
+        // An abstract socket is a lock that leaves no file behind, and that holds for all users of this network namespace.
+        let name = SocketAddr::from_abstract_name(format!("ottla-test-ports-{start}")).unwrap();
+        if let Ok(lock) = UnixDatagram::bind_addr(&name) {
+            std::mem::forget(lock);
+            return start..start + BLOCK;
+        }
+    }
+    panic!("other tests have reserved all ports");
+}
+
+/// Returns whether a program can listen on `port` of 127.0.0.1.
+fn is_free(port: u16) -> bool {
+    // The socket only binds. If it listened, a child that another thread forks now would hold the port until its `exec`.
+    let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None).unwrap();
+    set_socket_reuseaddr(&socket, true).unwrap();
+    bind(&socket, &SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)).is_ok()
 }
 
 /// Returns a topic name that no other test uses, not even in an earlier run against the same broker.
@@ -351,7 +388,7 @@ pub fn unique(prefix: &str) -> String {
 
 /// Returns the command `ottla serve` for the log directory `data` with `options`, not started yet.
 pub fn serve<S: AsRef<OsStr>>(data: &Path, options: &[S]) -> Command {
-    let mut command = Command::new(OTTLA);
+    let mut command = Command::new(ottla_binary());
     command.args(["serve", "--data"]).arg(data).args(options).stdin(Stdio::null());
     command
 }
