@@ -36,6 +36,6 @@ mod wait;
 pub use inventory::submit;
 pub use registry::{Mark, Test};
 pub use runner::main;
-pub use test_process::{cannot_run, require};
+pub use test_process::{assert_extended, cannot_run, require};
 pub use testkit_macros::test;
-pub use wait::{PATIENCE, pass_time, poll, wait_for, wait_until};
+pub use wait::{PATIENCE, pass_time, poll, poll_ok, wait_for, wait_for_ok, wait_until};

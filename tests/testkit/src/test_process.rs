@@ -36,14 +36,19 @@ pub fn cannot_run(reason: impl Display) -> ! {
 }
 
 /// Runs `proof`, a command such as `kcat -V` that succeeds if a foreign tool works, and calls [`cannot_run`] if it fails.
-/// Panics in a quick test, because those must run on a machine that has only Rust.
+/// Panics in a quick test.
 pub fn require(proof: &mut Command) {
-    let is_quick = CURRENT.get().is_some_and(|test| !test.is_extended());
-    assert!(!is_quick, "a test that needs {:?} must be marked: #[test(needs_tools)]", proof.get_program());
+    assert_extended(&proof.get_program().to_string_lossy());
     let status = proof.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
     if !status.is_ok_and(|status| status.success()) {
         cannot_run(format!("{proof:?} fails; see tests/foreign/README.md"));
     }
+}
+
+/// Panics in a quick test, which must run on a machine that has only Rust. `need` names what the test needs beyond that.
+pub fn assert_extended(need: &str) {
+    let is_quick = CURRENT.get().is_some_and(|test| !test.is_extended());
+    assert!(!is_quick, "a test that needs {need} must be marked, as in #[test(needs_tools)]");
 }
 
 /// Runs `test` in a child process and waits for its end. Unless `captures` is set, the child prints to this process's output.

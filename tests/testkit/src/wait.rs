@@ -1,5 +1,6 @@
 //! Waits for a condition, with a deadline.
 
+use std::fmt::Display;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -8,6 +9,15 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+
+/// Asserts that a condition becomes true within [`PATIENCE`]. Takes the arguments of `assert!`; those of the message are
+/// evaluated only after the last attempt.
+#[macro_export]
+macro_rules! assert_eventually {
+    ($condition:expr, $($message:tt)+) => {
+        assert!($crate::poll($crate::PATIENCE, || bool::then_some($condition, ())).is_some(), $($message)+)
+    };
+}
 
 /// Waits until `condition` returns true. Panics after [`PATIENCE`], with `what` in the message.
 #[track_caller]
@@ -22,15 +32,29 @@ pub fn wait_for<T>(what: &str, attempt: impl FnMut() -> Option<T>) -> T {
     value
 }
 
+/// Waits until `attempt` succeeds, and returns its value. Panics after [`PATIENCE`], with the last error in the message.
+#[track_caller]
+pub fn wait_for_ok<T, E: Display>(attempt: impl FnMut() -> Result<T, E>) -> T {
+    match poll_ok(PATIENCE, attempt) {
+        Ok(value) => value,
+        Err(error) => panic!("waited {PATIENCE:?} in vain: {error}"),
+    }
+}
+
 /// Calls `attempt` until it returns a value, and returns that. Returns `None` if an attempt fails that began after `limit`.
 pub fn poll<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) -> Option<T> {
+    poll_ok(limit, || attempt().ok_or(())).ok()
+}
+
+/// Calls `attempt` until it succeeds, and returns its value. Returns the error of the first attempt that began after `limit`.
+pub fn poll_ok<T, E>(limit: Duration, mut attempt: impl FnMut() -> Result<T, E>) -> Result<T, E> {
     let begun = Instant::now();
     loop {
         // The clock is read first, so that a process that was stalled beyond the limit gets one more attempt.
         let waited = begun.elapsed();
-        let value = attempt();
-        if value.is_some() || waited >= limit {
-            return value;
+        let result = attempt();
+        if result.is_ok() || waited >= limit {
+            return result;
         }
         // The pauses grow, so that a short wait ends promptly and a long one leaves the CPU to the programs under test.
         pause((waited / 4).clamp(SHORTEST_PAUSE, LONGEST_PAUSE));
