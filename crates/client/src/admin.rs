@@ -1,21 +1,21 @@
 //! Administration of topics, groups, configs, access rules and records, and descriptions of the cluster.
 
 mod acls;
-mod authorized;
+mod authorized_operations;
 mod configs;
+mod create_partitions;
+mod delete_records;
 mod groups;
-mod logs;
+mod log_sizes;
+mod node_status;
 mod nodes;
-mod partitions;
 mod quorum;
 mod quotas;
 mod reassignments;
-mod records;
 mod replicas;
-mod resources;
-mod status;
+mod scram_users;
+mod topic_configs;
 mod transactions;
-mod users;
 
 use std::collections::BTreeMap;
 
@@ -30,19 +30,19 @@ use wire::messages::list_offsets::{
 };
 
 pub use acls::{AccessDecision, AccessQuestion};
-pub use configs::{ConfigSource, TopicConfig};
+pub use configs::{Config, ConfigOrigin, ConfigResource};
+pub use delete_records::DeleteBefore;
 pub use groups::{GroupDescription, GroupHappening, GroupListing, GroupMember, MemberToRemove, PartitionLag};
-pub use logs::{CachedLog, LogDescription, LogReads};
+pub use log_sizes::{CachedLog, LogDescription, LogReads};
+pub use node_status::{NodeDescription, NodeStatus, OverriddenSetting};
 pub use nodes::RegisteredBroker;
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{QuotaOwner, Quotas};
 pub use reassignments::Reassignment;
-pub use records::DeleteBefore;
 pub use replicas::{Follower, LogCompaction, Replica};
-pub use resources::{Config, ConfigOrigin, ConfigResource};
-pub use status::{NodeDescription, NodeStatus, OverriddenSetting};
+pub use scram_users::{ScramCredentialInfo, ScramUser};
+pub use topic_configs::{ConfigSource, TopicConfig};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
-pub use users::{ScramCredentialInfo, ScramUser};
 
 use crate::topic_partition::{no_leader, no_such_partition};
 use crate::{CallError, Client, Cluster, Isolation, Outcomes, Refusal, RequestError, Topic, TopicPartition};

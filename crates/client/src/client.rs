@@ -12,8 +12,8 @@ use tokio::time::{Instant, sleep};
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use wire::{ErrorCode, Message, Request, Text};
 
-use crate::lock::lock;
 use crate::metadata::{self, ClusterMetadata};
+use crate::mutex::lock;
 use crate::{Address, AddressError, CallError, ClientConfig, ConnectError, Refusal, RequestError, Sasl, Tls, Topic};
 
 /// The number of requests for the metadata of an unknown topic before the client reports it as missing. A broker may not have

@@ -3,7 +3,8 @@
 //! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `positions` and `truncation` send
 //! requests, each in a background task, so that a cancelled call cancels no request.
 
-mod aborted;
+mod aborted_transactions;
+mod background_tasks;
 mod config;
 mod decode;
 mod fetch;
@@ -12,7 +13,6 @@ mod partition_reader;
 mod positions;
 mod record;
 mod task_result;
-mod tasks;
 mod truncation;
 
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -29,7 +29,7 @@ use fetch_session::Session;
 use partition_reader::PartitionReader;
 use task_result::TaskResult;
 
-pub use config::{ConsumerConfig, Isolation, Reset, Start};
+pub use config::{ConsumerConfig, Reset, Start};
 pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.

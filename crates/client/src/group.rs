@@ -9,7 +9,7 @@
 //!   (joins, heartbeats, leaves)
 //! ```
 //!
-//! `member_state`, `error_action`, `assignor`, `member_metadata`, `assignment_diff` and `poll_watch` decide, without I/O; the
+//! `member_state`, `assignor`, `assignment_diff` and `poll_interval` decide, without I/O; the
 //! tasks send requests. A slow caller delays no heartbeat, and a cancelled call cancels no request.
 
 mod assignment_diff;
@@ -18,16 +18,12 @@ mod classic_member;
 mod committer;
 mod config;
 mod consumer_member;
-mod coordinator;
 mod error;
-mod error_action;
-mod member;
-mod member_metadata;
+mod member_common;
 mod member_state;
 mod member_task;
-mod offsets;
-mod poll_watch;
-mod shared;
+mod poll_interval;
+mod shared_state;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,19 +34,14 @@ use record::Offset;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 
+use crate::coordinator::{CommittedOffset, Coordinator, Membership, offsets};
 use crate::{Client, Consumer, ConsumerRecord, RequestError, Start, TopicPartition};
 use config::Subscription;
 use member_state::CallerStep;
-use shared::{PollGuard, Shared};
+use shared_state::{PollGuard, Shared};
 
 pub use config::{Assignor, GroupConfig, GroupProtocol};
-pub(crate) use coordinator::Coordinator;
 pub use error::GroupError;
-pub(crate) use member_metadata::{assigned_in, by_topic, subscribed_in};
-pub use offsets::CommittedOffset;
-pub(crate) use offsets::{
-    Membership, check_partitions, commit as commit_offsets, fetch as fetch_offsets, partition_outcomes,
-};
 
 /// An event that [`GroupConsumer::next`] returns: a record, or a change of the member's partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -28,6 +28,9 @@
 //!
 //! [`Client::connect_tls`] encrypts all connections, and [`Client::connect_as`] also logs in. Only [`Tls::read`] and
 //! [`Sasl::token_file`] read files, and the library never starts a runtime.
+//!
+//! In the source, `admin/`, `producer/`, `consumer/`, `group/` and `transactions/` each hold one of these parts. `coordinator/` has
+//! the requests to coordinators, which several of them send.
 
 /// The manual `docs/client.md`, included so that its examples are compiled as doc tests.
 #[cfg(doctest)]
@@ -38,11 +41,12 @@ mod admin;
 mod client;
 mod config;
 mod consumer;
+mod coordinator;
 mod error;
 mod group;
-mod lock;
+mod isolation;
 mod metadata;
-mod partitioner;
+mod mutex;
 mod producer;
 mod topic_partition;
 mod transactions;
@@ -58,14 +62,18 @@ pub use admin::{
 };
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
-pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, Isolation, PollError, Reset, Start};
+pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, Reset, Start};
+pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
-pub use group::{Assignor, CommittedOffset, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};
+pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};
+pub use isolation::Isolation;
 pub use metadata::{Broker, Cluster, Partition, Topic};
 #[doc(inline)]
 pub use net::outgoing::{Address, AddressError, CallError, ConnectError, Sasl, SaslError, Tls, TlsError};
-pub use partitioner::{Adaptive, CustomPartitioner, Partitioner, murmur2, partition_of};
-pub use producer::{Acks, Delivered, Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
+pub use producer::{
+    Acks, Adaptive, CustomPartitioner, Delivered, Delivery, Partitioner, Producer, ProducerConfig, ProducerRecord,
+    SendError, murmur2, partition_of,
+};
 pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
 #[doc(inline)]
 pub use sasl::{Mechanism, Password, ScramHash};

@@ -1,20 +1,21 @@
 //! The [`Producer`] collects records into batches and sends them in the background.
 //!
 //! With `acks=all` the producer is idempotent (KIP-98), unless that is switched off: a batch that is sent again because its
-//! response was lost is stored once, and in its order. `queues`, `partition_queue` and `partition_choice` decide what to send,
+//! response was lost is stored once, and in its order. `accumulator`, `partition_queue` and `partition_choice` decide what to send,
 //! without I/O; `sender` sends it.
 
+mod accumulator;
 mod batch;
 mod config;
 mod delivery;
 mod partition_choice;
 mod partition_queue;
+mod partitioner;
 mod produce_request;
-mod queues;
 mod record;
 mod request_order;
 mod sender;
-mod shared;
+mod shared_state;
 mod transaction;
 
 use std::sync::{Arc, Mutex};
@@ -25,12 +26,13 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
 use crate::Client;
-use queues::{NewRecord, Queues};
-use shared::Shared;
+use accumulator::{NewRecord, Queues};
+use shared_state::Shared;
 
 pub(crate) use batch::ProducerIdentity;
 pub use config::{Acks, ProducerConfig};
 pub use delivery::{Delivered, Delivery, SendError};
+pub use partitioner::{Adaptive, CustomPartitioner, Partitioner, murmur2, partition_of};
 pub use record::ProducerRecord;
 pub(crate) use transaction::TransactionScope;
 

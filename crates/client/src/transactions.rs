@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::group::Coordinator;
+use crate::coordinator::Coordinator;
 use crate::producer::{ProducerIdentity, TransactionScope};
 use crate::{
     Client, CommittedOffset, Delivery, GroupConsumer, Producer, ProducerConfig, ProducerRecord, RequestError,

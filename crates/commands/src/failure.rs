@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use broker::{ClusterError, StartError};
 use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollError, RequestError, SendError};
 
-use crate::terminal::{Keep, escaped};
+use crate::output::escape::{Keep, escaped};
 
 /// The kind of a command's failure. Its number is the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,50 +1,41 @@
 //! The `ottla` command: the broker, and the tools to use one. The package `ottla` makes the binary of it.
 //!
-//! Each command has a module with its arguments and its function `run`. [`failure`] maps errors to exit codes, [`output`] writes
-//! tables for people and JSON for scripts, and [`text`] formats times, sizes and numbers.
+//! Each command has a module with its arguments and its function `run`.
+//!
+//! | module | holds |
+//! |---|---|
+//! | `server/` | `serve`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
+//! | `admin/` | `topic`, `group`, `txn`, `cluster`, `config`, `acl`, `quota` and `user` |
+//! | `records/` | `produce` and `consume` |
+//! | `help/` | `completions` and `man-pages` |
+//! | `replicas/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
+//! | `connection/` | the options for addresses, TLS and the login |
+//! | `input/` | values of arguments, files, confirmations and signals |
+//! | `output/` | tables for people, JSON for scripts, and the formats of times and sizes |
+//! | `failure`, `logging` | error messages with their exit codes; log lines on stderr |
 
-mod acl;
-mod behind;
-mod cert;
-mod client_properties;
-mod cluster;
-mod completions;
-mod config;
-mod confirm;
-mod connect;
-mod consume;
-mod datetime;
-mod doctor;
-mod dump;
+mod admin;
+mod connection;
 mod failure;
-mod file;
-mod group;
-mod health;
+mod help;
+mod input;
 mod logging;
-mod login;
-mod man_pages;
-mod moves;
 mod output;
-mod password;
-mod placement;
-mod produce;
-mod quota;
-mod serve;
-mod setting;
-mod signals;
-mod terminal;
-mod text;
-mod topic;
-mod txn;
-mod user;
+mod records;
+mod replicas;
+mod server;
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use connect::Connect;
+use admin::{acl, cluster, config, group, quota, topic, txn, user};
+use connection::options::Connect;
 use failure::Failure;
+use help::{completions, man_pages};
 use output::Output;
+use records::{consume, produce};
+use server::{cert, doctor, health, log_dump, serve};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -123,7 +114,7 @@ enum Command {
     #[command(subcommand)]
     User(user::Command),
     #[command(subcommand)]
-    Log(dump::Command),
+    Log(log_dump::Command),
     Doctor(doctor::Args),
     Health(health::Args),
     Completions(completions::Args),
@@ -162,7 +153,7 @@ fn run(global: &Global, command: Command) -> Result<(), Failure> {
             Command::Quota(command) => quota::run(command, &global.connect, output).await,
             Command::Cert(command) => cert::run(command, &global.connect, output),
             Command::User(command) => user::run(command, &global.connect, output).await,
-            Command::Log(dump::Command::Dump(args)) => dump::run(&args, output),
+            Command::Log(log_dump::Command::Dump(args)) => log_dump::run(&args, output),
             Command::Doctor(args) => doctor::run(args, &global.connect, output),
             Command::Health(args) => health::run(&args, output),
             Command::Completions(args) => completions::run(&args, Cli::command()),

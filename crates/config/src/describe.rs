@@ -13,12 +13,13 @@ use std::sync::Arc;
 
 use metadata::{Configs, Image, Topic};
 
-use crate::key::{Key, KeyInfo, Scope};
+use crate::definition::key::{Key, KeyInfo, Scope};
+use crate::definition::synonyms::{self, Synonym};
+use crate::definition::validator::Kind;
+use crate::keys;
 use crate::keys::BrokerKey;
+use crate::keys::{client_metrics, group, topic};
 use crate::settings::Config;
-use crate::synonyms::{self, Synonym};
-use crate::valid::Kind;
-use crate::{client_metrics, group, keys, topic};
 
 /// The source of a config's value, with its number in DescribeConfigs responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

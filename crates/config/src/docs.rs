@@ -5,8 +5,9 @@ mod tests;
 
 use std::fmt::Write;
 
-use crate::key::{Key, KeyInfo, Scope};
-use crate::{client_metrics, group, keys, topic};
+use crate::definition::key::{Key, KeyInfo, Scope};
+use crate::keys;
+use crate::keys::{client_metrics, group, topic};
 
 const HEAD: &str = "\
 # Configuration keys

@@ -8,10 +8,13 @@ mod random;
 
 use std::collections::BTreeMap;
 
-use crate::key::KeyInfo;
+use crate::definition::key::KeyInfo;
+use crate::file_format::properties;
+use crate::keys;
+use crate::keys::topic;
 use crate::settings::Config;
+use crate::settings::topic::TopicConfig;
 use crate::sources::Sources;
-use crate::{keys, properties, topic};
 use mutate::{Run, mutate};
 use random::Random;
 
@@ -94,7 +97,7 @@ fn odd_settings_of_topics_are_used_or_refused() {
         }
         case.note(format!("{settings:?}"), b"");
         if topic::check(&settings).is_ok() {
-            let (config, ignored) = topic::TopicConfig::default().with_stored(settings);
+            let (config, ignored) = TopicConfig::default().with_stored(settings);
             assert_eq!(ignored, [""; 0], "accepted settings are obeyed");
             assert!(config.log_config().segment_bytes > 0);
             used += 1;

@@ -4,13 +4,25 @@
 //! [`Config::load`] reads all [`Sources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks changes of
 //! settings, [`in_force`] applies them, and [`describe`] lists each value with its source.
 //!
+//! | module | holds |
+//! |---|---|
+//! | `keys/` | the tables of all keys of brokers, topics, groups and client metrics |
+//! | `definition/` | the parts of a key: type, valid values, synonyms, and its effect in Ottla |
+//! | `settings/` | [`Config`] and its parts, the typed values that other crates read |
+//! | `sources/` | the file, environment variables and config providers, and their precedence |
+//! | `file_format/` | `.properties` files and text encodings |
+//! | `load/` | the steps from the values of all sources to a checked [`Config`] |
+//! | `listeners/` | the values of TLS, SASL and limits that apply at one listener |
+//! | `dynamic/` | configs that clients change at run time |
+//! | `describe`, `docs` | the content of DescribeConfigs responses, and of `docs/configs.md` |
+//!
 //! # Guarantees
 //! A key is obeyed, has no effect (a warning gives the reason), is unknown (a warning), or is refused. A setting that would
 //! change what the broker promises, such as encryption, is never ignored silently. Every key has the name, type, default and
 //! scope that Kafka 4.3.1 gives it; a test compares them with a list written by Kafka.
 //!
 //! # Adding a key
-//! 1. Add one item to the table of its subject in `keys/`, or to `topic.rs` for a topic's key. The item gives name, type,
+//! 1. Add one item to the table of its subject in `keys/broker/`, or to `keys/topic.rs` for a topic's key. The item gives name, type,
 //!    default, valid values, scope, effect and description:
 //!
 //!    ```text
@@ -23,81 +35,50 @@
 //!
 //! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to `Unresolved` instead;
 //!    `load.rs` combines such values when all sources have been read.
-//! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in `in_force.rs` and add
-//!    the key to `OBEYED_AT_RUN_TIME` in `keys.rs`.
+//! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in `dynamic/in_force.rs` and add
+//!    the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
 //!
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.
 //! Files that settings name, such as those with passwords, are read through [`Files`].
 
-mod authentication;
-mod authorization;
-mod bounds;
-mod cleaner;
-pub mod client_metrics;
-mod cluster;
-mod connections;
-mod controllers;
-pub mod cordon;
+mod definition;
 pub mod describe;
 pub mod docs;
 pub mod dynamic;
-mod encryption;
-mod environment;
 mod error;
-mod files;
+mod file_format;
 #[cfg(test)]
 mod fuzz;
-mod gather;
-mod group;
-mod group_coordinator;
-pub mod in_force;
-mod key;
 mod keys;
-mod listener;
-mod listener_limits;
+mod listeners;
 mod load;
-mod logins;
-mod originals;
-mod overridden;
-mod parse;
-pub mod properties;
-mod provided;
-mod providers;
-mod quotas;
-mod reasons;
-mod replication;
 mod settings;
 mod sources;
-mod support;
-mod synonyms;
-pub mod text;
-pub mod topic;
-mod transaction_coordinator;
-mod unresolved;
-mod unused;
-pub mod valid;
-mod zookeeper;
 
-pub use authentication::JAAS;
-pub use authorization::{Authorization, STANDARD_AUTHORIZER};
-pub use bounds::{Bounds, ConsumerBounds};
-pub use cleaner::CleanerConfig;
-pub use cluster::{Cluster, NamedNode, Roles, Times};
-pub use connections::{ConnectionLimits, ListenerLimits};
+pub use definition::validator as valid;
+pub use dynamic::in_force;
+pub use dynamic::overridden::{Overridden, overridden};
 pub use error::ConfigError;
-pub use files::Files;
-pub use group_coordinator::GroupsConfig;
-pub use keys::{is_password, key_for_listener, limits_listener};
-pub use listener::{Endpoint, Listener};
+pub use file_format::properties::{decode as read_text, read as read_properties};
+pub use file_format::{properties, text_encoding};
+pub use keys::{client_metrics, is_password, key_for_listener, limits_listener, topic};
+pub use listeners::sasl::JAAS;
 pub use load::Loaded;
-pub use logins::{FirstUser, LoginFile};
-pub use originals::Originals;
-pub use overridden::{Overridden, overridden};
-pub use properties::{decode as read_text, read as read_properties};
-pub use quotas::{QuotaWindow, QuotaWindows};
-pub use replication::{Replication, ThrottledRates, ThrottledReplicas};
+pub use settings::authorization::{Authorization, STANDARD_AUTHORIZER};
+pub use settings::cluster::{Cluster, NamedNode, Roles, Times};
+pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
+pub use settings::consumer_group_bounds::{Bounds, ConsumerBounds};
+pub use settings::cordon;
+pub use settings::group_coordinator::GroupsConfig;
+pub use settings::initial_credentials::{FirstUser, LoginFile};
+pub use settings::listener::{Endpoint, Listener};
+pub use settings::log_cleaner::CleanerConfig;
+pub use settings::original_values::Originals;
+pub use settings::quotas::{QuotaWindow, QuotaWindows};
+pub use settings::replication::{Replication, ThrottledRates, ThrottledReplicas};
+pub use settings::topic::TopicConfig;
+pub use settings::transaction_coordinator::TransactionsConfig;
 pub use settings::{Config, Intervals};
 pub use sources::Sources;
-pub use topic::TopicConfig;
-pub use transaction_coordinator::TransactionsConfig;
+pub use sources::file_reader::Files;

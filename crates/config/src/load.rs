@@ -1,21 +1,26 @@
 //! Reads the settings of the node at startup from the configuration file, the environment and the command line.
 
+mod cluster_bootstrap;
 #[cfg(test)]
 mod tests;
+mod zookeeper;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use metadata::SecurityProtocol;
 
-use crate::cluster::joined;
+use crate::definition::key_support::Rejection;
+use crate::definition::validator::Kind;
 use crate::error::{ConfigError, HIDDEN};
-use crate::gather::{Gathered, gather};
+use crate::keys;
+use crate::listeners::unused_security_keys;
 use crate::settings::Config;
+use crate::settings::cluster::joined;
+use crate::settings::{authorization, cordon};
 use crate::sources::Sources;
-use crate::support::Rejection;
-use crate::valid::Kind;
-use crate::{authorization, cordon, environment, keys, providers, unused, zookeeper};
+use crate::sources::merge::{Gathered, gather};
+use crate::sources::{config_providers, environment};
 
 /// The settings of a node from all sources, with warnings for the operator.
 #[derive(Debug)]
@@ -50,7 +55,7 @@ impl Config {
         for (key, value) in values.iter() {
             loaded.config.originals.insert(key.clone(), value.clone());
             match unreadable.remove(key).map_or_else(|| loaded.set(key, value), Err) {
-                Err(error) if unused::is_protection(key) => doubtful.push((key.as_str(), error)),
+                Err(error) if unused_security_keys::is_protection(key) => doubtful.push((key.as_str(), error)),
                 result => result?,
             }
         }
@@ -239,11 +244,11 @@ impl Loaded {
     /// Refuses an unknown configuration key that may be a misspelled one of TLS; adds a warning for any other.
     fn set_unknown(&mut self, key: &str, value: &str) -> Result<(), ConfigError> {
         // Other steps read these values.
-        if authorization::is_key(key) || providers::is_key(key) || key == zookeeper::KEY {
+        if authorization::is_key(key) || config_providers::is_key(key) || key == zookeeper::KEY {
             return Ok(());
         }
         let base = keys::without_listener(key);
-        if let Some(reason) = keys::refusal(base).filter(|_| unused::may_be_misspelled(base)) {
+        if let Some(reason) = keys::refusal(base).filter(|_| unused_security_keys::may_be_misspelled(base)) {
             let shown = if keys::is_secret(base) { HIDDEN } else { value };
             let reason = format!("{reason}: check its spelling, in the file or in the name of its variable");
             return Err(ConfigError::invalid(key, shown, reason));

@@ -1,24 +1,41 @@
-//! Holds the settings that the node starts with.
+//! [`Config`], the settings that the node starts with, and its parts as typed values, one file for each subject.
+
+pub mod authorization;
+pub mod cluster;
+pub mod connection_limits;
+pub mod consumer_group_bounds;
+pub mod cordon;
+pub mod group_coordinator;
+pub mod initial_credentials;
+pub mod interdependent_keys;
+pub mod listener;
+pub mod log_cleaner;
+pub mod original_values;
+pub mod provided_values;
+pub mod quotas;
+pub mod replication;
+pub mod topic;
+pub mod transaction_coordinator;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use record::BrokerId;
 
-use crate::authorization::Authorization;
-use crate::cleaner::CleanerConfig;
-use crate::cluster::Cluster;
-use crate::connections::ConnectionLimits;
-use crate::group_coordinator::GroupsConfig;
-use crate::listener::Listener;
-use crate::logins::{FirstUser, LoginFile};
-use crate::originals::Originals;
-use crate::provided::Provided;
-use crate::quotas::QuotaWindows;
-use crate::replication::Replication;
-use crate::topic::TopicConfig;
-use crate::transaction_coordinator::TransactionsConfig;
-use crate::unresolved::Unresolved;
+use authorization::Authorization;
+use cluster::Cluster;
+use connection_limits::ConnectionLimits;
+use group_coordinator::GroupsConfig;
+use initial_credentials::{FirstUser, LoginFile};
+use interdependent_keys::Unresolved;
+use listener::Listener;
+use log_cleaner::CleanerConfig;
+use original_values::Originals;
+use provided_values::Provided;
+use quotas::QuotaWindows;
+use replication::Replication;
+use topic::TopicConfig;
+use transaction_coordinator::TransactionsConfig;
 
 /// The settings of a node, as read at startup from the configuration file, the environment and the command line.
 #[derive(Debug, Clone)]

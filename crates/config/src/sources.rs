@@ -1,8 +1,13 @@
-//! [`Sources`]: everything from which the settings of a node are read.
+//! [`Sources`]: everything from which the settings of a node are read: the file, variables, options and config providers.
+
+pub mod config_providers;
+pub mod environment;
+pub mod file_reader;
+pub mod merge;
 
 use std::path::PathBuf;
 
-use crate::files::Files;
+use file_reader::Files;
 
 /// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of them over
 /// the defaults. Without `Debug`, because they may have passwords.

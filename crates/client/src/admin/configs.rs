@@ -1,108 +1,242 @@
-//! Requests that read and change the configs of topics.
+//! Requests that read and change the configs of all kinds of resources: topics, brokers, loggers, groups.
 
+use std::fmt::{self, Display, Formatter};
+use std::sync::Arc;
+
+use net::outgoing::Connection;
+use record::BrokerId;
 use wire::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
 };
+use wire::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+};
 
-use super::{Admin, ConfigResource};
-use crate::{Outcomes, Refusal, RequestError};
+use super::Admin;
+use crate::{ConnectError, Refusal, RequestError};
 
-const TOPIC: i8 = 2;
+const SET: i8 = 0;
+const DELETE: i8 = 1;
 
-/// A config of a topic with its present value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicConfig {
-    /// Kafka's key for the config, such as `retention.ms`.
-    pub key: String,
-    /// The value of the config; `None` if it is a secret.
-    pub value: Option<String>,
-    /// The place that the config's value comes from, such as the topic itself or the default.
-    pub source: ConfigSource,
+/// A broker, topic, group or other resource that has configs.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum ConfigResource {
+    /// The configs of the topic with this name.
+    Topic(String),
+    /// The configs of the broker with this id.
+    Broker(BrokerId),
+    /// The configs that apply to all brokers without a value of their own.
+    AllBrokers,
+    /// The log levels of the broker with this id, by the name of the logger (KIP-412).
+    BrokerLogger(BrokerId),
+    /// The configs of the client metrics subscription with this name (KIP-714).
+    ClientMetrics(String),
+    /// The configs of the group with this id.
+    Group(String),
 }
 
-/// The place that the value of a config comes from (KIP-226).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ConfigSource {
-    /// The value was set for the topic itself.
-    Topic,
-    /// The value was set at run time for the responding broker, or for all brokers.
-    DynamicBroker,
-    /// The value is from the settings that the broker was started with.
-    StaticBroker,
-    /// The value is Kafka's or the broker's default.
-    Default,
-    /// The value comes from a place that this client does not know.
-    Unknown,
-}
-
-impl std::fmt::Display for ConfigSource {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            ConfigSource::Topic => "topic",
-            ConfigSource::DynamicBroker => "dynamic broker",
-            ConfigSource::StaticBroker => "static broker",
-            ConfigSource::Default => "default",
-            ConfigSource::Unknown => "unknown",
-        })
+impl ConfigResource {
+    /// Returns the number that stands for the kind of resource in Kafka's requests.
+    fn code(&self) -> i8 {
+        match self {
+            ConfigResource::Topic(_) => 2,
+            ConfigResource::Broker(_) | ConfigResource::AllBrokers => 4,
+            ConfigResource::BrokerLogger(_) => 8,
+            ConfigResource::ClientMetrics(_) => 16,
+            ConfigResource::Group(_) => 32,
+        }
     }
-}
 
-impl ConfigSource {
-    fn from_code(code: i8) -> ConfigSource {
-        match code {
-            1 => ConfigSource::Topic,
-            2 | 3 => ConfigSource::DynamicBroker,
-            4 => ConfigSource::StaticBroker,
-            5 => ConfigSource::Default,
-            _ => ConfigSource::Unknown,
+    /// Returns the name of the resource in requests: a topic, a group or the id of a broker; empty for all brokers.
+    fn name(&self) -> String {
+        match self {
+            ConfigResource::Topic(name) | ConfigResource::ClientMetrics(name) | ConfigResource::Group(name) => {
+                name.clone()
+            }
+            ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) => id.to_string(),
+            ConfigResource::AllBrokers => String::new(),
         }
     }
 }
 
+impl Display for ConfigResource {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            ConfigResource::Topic(name) => write!(f, "topic `{name}`"),
+            ConfigResource::Broker(id) => write!(f, "broker {id}"),
+            ConfigResource::AllBrokers => f.write_str("all brokers"),
+            ConfigResource::BrokerLogger(id) => write!(f, "the loggers of broker {id}"),
+            ConfigResource::ClientMetrics(name) => write!(f, "client metrics subscription `{name}`"),
+            ConfigResource::Group(name) => write!(f, "group `{name}`"),
+        }
+    }
+}
+
+/// A config of a topic, broker or other resource, with its present value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Config {
+    /// Kafka's key for the config, such as `retention.ms`.
+    pub key: String,
+    /// The value of the config; `None` if there is none, or if it is a secret.
+    pub value: Option<String>,
+    /// The place that the config's value comes from, such as a request or the default.
+    pub origin: ConfigOrigin,
+    /// `true` if only a restart of the broker can change the value.
+    pub is_read_only: bool,
+    /// `true` for a secret, whose value brokers never send.
+    pub is_sensitive: bool,
+}
+
+/// The place that the value of a config comes from (KIP-226).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConfigOrigin {
+    /// A request set the value for this topic.
+    Topic,
+    /// A request set the value for this broker.
+    Broker,
+    /// A request set the value for all brokers.
+    AllBrokers,
+    /// The broker was started with the value: from its file, its environment or its arguments.
+    Start,
+    /// The value is Kafka's or the broker's default.
+    Default,
+    /// A request set the level of this logger.
+    BrokerLogger,
+    /// A request set the value for this client metrics subscription.
+    ClientMetrics,
+    /// A request set the value for this group.
+    Group,
+    /// The value comes from a place that this client does not know.
+    Unknown,
+}
+
+impl ConfigOrigin {
+    fn from_code(code: i8) -> ConfigOrigin {
+        match code {
+            1 => ConfigOrigin::Topic,
+            2 => ConfigOrigin::Broker,
+            3 => ConfigOrigin::AllBrokers,
+            4 => ConfigOrigin::Start,
+            5 => ConfigOrigin::Default,
+            6 => ConfigOrigin::BrokerLogger,
+            7 => ConfigOrigin::ClientMetrics,
+            8 => ConfigOrigin::Group,
+            _ => ConfigOrigin::Unknown,
+        }
+    }
+}
+
+impl Display for ConfigOrigin {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ConfigOrigin::Topic => "topic",
+            ConfigOrigin::Broker => "broker",
+            ConfigOrigin::AllBrokers => "all brokers",
+            ConfigOrigin::Start => "start",
+            ConfigOrigin::Default => "default",
+            ConfigOrigin::BrokerLogger => "logger",
+            ConfigOrigin::ClientMetrics => "client metrics",
+            ConfigOrigin::Group => "group",
+            ConfigOrigin::Unknown => "unknown",
+        })
+    }
+}
+
 impl Admin {
-    /// Returns all configs of these topics, sorted by key.
+    /// Returns all configs of a resource, sorted by key.
     ///
     /// # Errors
-    /// The broker did not respond.
-    pub async fn describe_topic_configs(
-        &self,
-        topics: &[&str],
-    ) -> Result<Outcomes<String, Vec<TopicConfig>>, RequestError> {
-        let resource =
-            |&name| DescribeConfigsResource { resource_type: TOPIC, resource_name: name, configuration_keys: None };
-        let resources = topics.iter().map(resource).collect();
-        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
-        let frame = self.client.any_connection().await?.call(&request).await?;
+    /// The resource does not exist, or a broker did not respond.
+    pub async fn describe_configs(&self, resource: &ConfigResource) -> Result<Vec<Config>, RequestError> {
+        let name = resource.name();
+        let asked =
+            DescribeConfigsResource { resource_type: resource.code(), resource_name: &name, configuration_keys: None };
+        let request = DescribeConfigsRequest { resources: vec![asked].into(), ..DescribeConfigsRequest::default() };
+        let frame = self.connection_for(resource).await?.call(&request).await?;
         let response = frame.read::<DescribeConfigsResponse<'_>>()?;
-        let outcomes = response.results.iter().map(|result| {
-            let name = result.resource_name;
-            let checked = Refusal::check_with(result.error_code, result.error_message, || format!("topic `{name}`"));
-            (name.to_owned(), checked.map(|()| by_key(result.configs.iter())))
-        });
-        Ok(outcomes.collect())
+        let mut configs = Vec::new();
+        for result in response.results.iter() {
+            Refusal::check_with(result.error_code, words(result.error_message), || resource.to_string())?;
+            configs.extend(result.configs.iter().map(|config| Config::from_wire(&config)));
+        }
+        configs.sort_by(|a, b| a.key.cmp(&b.key));
+        Ok(configs)
     }
 
-    /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults. Either all
+    /// Sets the configs of a resource that have a value in `changes`, and resets those with `None` to their defaults. Either all
     /// changes take effect or none.
     ///
     /// # Errors
     /// The broker refused, or did not respond. Without a response the configs may have been changed.
-    pub async fn alter_topic_configs(
+    pub async fn alter_configs(
         &self,
-        topic: &str,
+        resource: &ConfigResource,
         changes: &[(String, Option<String>)],
     ) -> Result<(), RequestError> {
-        self.alter_configs(&ConfigResource::Topic(topic.to_owned()), changes).await
+        self.send_changes(resource, changes, false).await
+    }
+
+    /// Checks whether [`Admin::alter_configs`] would accept `changes`, and changes nothing.
+    ///
+    /// # Errors
+    /// The broker would refuse, or did not respond.
+    pub async fn validate_configs(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+    ) -> Result<(), RequestError> {
+        self.send_changes(resource, changes, true).await
+    }
+
+    async fn send_changes(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+        validate_only: bool,
+    ) -> Result<(), RequestError> {
+        let configs = changes.iter().map(|(name, value)| AlterableConfig {
+            name,
+            config_operation: if value.is_some() { SET } else { DELETE },
+            value: value.as_deref(),
+        });
+        let name = resource.name();
+        let altered =
+            AlterConfigsResource { resource_type: resource.code(), resource_name: &name, configs: configs.collect() };
+        let request = IncrementalAlterConfigsRequest { resources: vec![altered].into(), validate_only };
+        let frame = self.connection_for(resource).await?.call(&request).await?;
+        let response = frame.read::<IncrementalAlterConfigsResponse<'_>>()?;
+        for result in response.responses.iter() {
+            Refusal::check_with(result.error_code, words(result.error_message), || resource.to_string())?;
+        }
+        Ok(())
+    }
+
+    /// Returns the connection for a request about the configs of a resource: to the broker itself if the resource is a broker or
+    /// its loggers, otherwise to any broker.
+    async fn connection_for(&self, resource: &ConfigResource) -> Result<Arc<Connection>, ConnectError> {
+        match resource {
+            ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) => self.client.broker_connection(*id).await,
+            _ => self.client.any_connection().await,
+        }
     }
 }
 
-fn by_key<'a>(configs: impl Iterator<Item = DescribeConfigsResourceResult<'a>>) -> Vec<TopicConfig> {
-    let config = |config: DescribeConfigsResourceResult<'_>| TopicConfig {
-        key: config.name.to_owned(),
-        value: config.value.filter(|_| !config.is_sensitive).map(str::to_owned),
-        source: ConfigSource::from_code(config.config_source),
-    };
-    let mut configs: Vec<TopicConfig> = configs.map(config).collect();
-    configs.sort_by(|a, b| a.key.cmp(&b.key));
-    configs
+impl Config {
+    fn from_wire(config: &DescribeConfigsResourceResult<'_>) -> Config {
+        Config {
+            key: config.name.to_owned(),
+            value: config.value.filter(|_| !config.is_sensitive).map(str::to_owned),
+            origin: ConfigOrigin::from_code(config.config_source),
+            is_read_only: config.read_only,
+            is_sensitive: config.is_sensitive,
+        }
+    }
+}
+
+/// Returns the broker's error message, or `None` if it is empty, as when the error code says everything.
+fn words(message: Option<&str>) -> Option<&str> {
+    message.filter(|message| !message.is_empty())
 }

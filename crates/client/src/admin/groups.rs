@@ -15,7 +15,7 @@ use wire::messages::offset_delete::{
 };
 
 use super::Admin;
-use crate::group::{Coordinator, Membership, by_topic, commit_offsets, fetch_offsets, partition_outcomes};
+use crate::coordinator::{Coordinator, Membership, by_topic, commit_offsets, fetch_offsets, partition_outcomes};
 use crate::{Broker, CommittedOffset, ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 pub use describe::{GroupDescription, GroupMember};

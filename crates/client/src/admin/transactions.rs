@@ -13,7 +13,7 @@ use wire::messages::write_txn_markers::{
 };
 
 use super::Admin;
-use crate::group::{Coordinator, check_partitions};
+use crate::coordinator::{Coordinator, check_partitions};
 use crate::{Refusal, RequestError, Topic, TopicPartition};
 
 /// A transactional id with the state of its last transaction.

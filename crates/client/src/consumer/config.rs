@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use record::{Offset, Timestamp};
 
+use crate::Isolation;
+
 /// The record at which to start reading a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
@@ -29,25 +31,6 @@ pub enum Reset {
     Earliest,
     /// The consumer goes on at the end of the partition; after a truncation, at the first record that differs.
     Latest,
-}
-
-/// The isolation level of a consumer: whether it gets records of transactions that are not committed (`isolation.level`).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Isolation {
-    /// The consumer gets all records, including those of transactions that are open or aborted.
-    #[default]
-    ReadUncommitted,
-    /// The consumer gets no records of aborted transactions, and reads only up to the first open transaction.
-    ReadCommitted,
-}
-
-impl Isolation {
-    pub(crate) fn code(self) -> i8 {
-        match self {
-            Isolation::ReadUncommitted => 0,
-            Isolation::ReadCommitted => 1,
-        }
-    }
 }
 
 /// Settings of a [`Consumer`](crate::Consumer). A name in brackets is Kafka's name for the setting, where it differs.

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData};
 
-use super::aborted::AbortedTransactions;
+use super::aborted_transactions::AbortedTransactions;
 use super::fetch_session::{FetchTarget, Forgotten, SessionRequest};
 use super::partition_reader::PartitionReader;
 use super::task_result::{FetchResult, LeaderChange, TaskResult};

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
 use tokio::time::Instant;
 
-use super::aborted::AbortedTransactions;
+use super::aborted_transactions::AbortedTransactions;
 use super::decode::{WantedRecords, decode_batch};
 use super::{ConsumerRecord, Damage};
 use crate::{BrokerId, Partition, Topic, TopicPartition};

@@ -6,8 +6,8 @@ use tokio::time::Instant;
 use super::config::{Reset, Start};
 use super::partition_reader::{NO_POSITION, PartitionReader};
 use super::task_result::TaskResult;
-use super::{Consumer, Isolation, PollError};
-use crate::{Client, ErrorCode, OffsetSpec, Refusal, RequestError, TopicPartition};
+use super::{Consumer, PollError};
+use crate::{Client, ErrorCode, Isolation, OffsetSpec, Refusal, RequestError, TopicPartition};
 
 impl Consumer {
     /// Returns for each partition the offset that `start` means, and the end of the partition.

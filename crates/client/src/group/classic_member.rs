@@ -4,7 +4,7 @@
 //! The caller gives up partitions before the member joins (eager protocol), or after the assignment is known (cooperative
 //! protocol, KIP-429). Heartbeats go on meanwhile.
 
-mod leader;
+mod partition_counts;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -21,14 +21,14 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment, S
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::assignor::{Assignments, Member};
 use super::config::{Assignor, GroupConfig, Subscription};
-use super::error_action::{ErrorAction, RequestKind, action_for};
-use super::member::{
+use super::member_common::{
     CoordinatorLink, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
-use super::member_metadata::{self, MemberSubscription};
 use super::member_state::Change;
-use super::offsets::Membership;
-use super::shared::Shared;
+use super::shared_state::Shared;
+use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use crate::coordinator::member_metadata::{self, MemberSubscription};
+use crate::coordinator::offsets::Membership;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The protocol type that groups of consumers have in requests.

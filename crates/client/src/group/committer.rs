@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::error_action::{ErrorAction, RequestKind, action_for};
 use super::member_state::{CommitBatch, UncommittedOffset};
-use super::offsets::{self, CommittedOffset};
-use super::shared::Shared;
+use super::shared_state::Shared;
+use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use crate::coordinator::offsets::{self, CommittedOffset};
 use crate::{ErrorCode, GroupError, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// Commits the queued offsets of a group member until its membership has ended and nothing is left.

@@ -18,13 +18,13 @@ use wire::messages::consumer_group_heartbeat::{
 
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::config::{GroupConfig, Subscription};
-use super::error_action::{ErrorAction, RequestKind, action_for};
-use super::member::{
+use super::member_common::{
     CoordinatorLink, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
 use super::member_state::{Change, MemberState};
-use super::offsets::{CommittedOffset, Membership};
-use super::shared::Shared;
+use super::shared_state::Shared;
+use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use crate::coordinator::offsets::{CommittedOffset, Membership};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The member epoch in a heartbeat by which a member joins its group.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use super::config::Subscription;
-use super::offsets::{CommittedOffset, Membership};
+use crate::coordinator::offsets::{CommittedOffset, Membership};
 use crate::{GroupError, RequestError, TopicPartition};
 
 /// The state that the caller of a group consumer and its background tasks share.

@@ -11,12 +11,12 @@ use wire::Api;
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::produce::ProduceRequest;
 
+use super::accumulator::Queues;
 use super::batch::{Batch, ProducerIdentity, ReadyBatch};
 use super::partition_queue::expired;
 use super::produce_request::{self, AddressedBatch, BatchFailure, BatchResult, batch_results, count_of_request};
-use super::queues::Queues;
 use super::request_order::{OrderTicket, RequestOrder};
-use super::shared::Shared;
+use super::shared_state::Shared;
 use super::transaction::TransactionScope;
 use super::{Acks, SendError};
 use crate::{CallError, Refusal, RequestError, TopicPartition};

@@ -9,7 +9,7 @@ use wire::messages::add_partitions_to_txn::{
 };
 
 use super::batch::ProducerIdentity;
-use crate::group::{Coordinator, by_topic, check_partitions};
+use crate::coordinator::{Coordinator, by_topic, check_partitions};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The last version of AddPartitionsToTxn that clients send. Brokers send the later ones to each other.

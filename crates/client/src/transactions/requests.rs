@@ -12,7 +12,7 @@ use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
 };
 
-use crate::group::{Coordinator, Membership, check_partitions};
+use crate::coordinator::{Coordinator, Membership, check_partitions};
 use crate::producer::ProducerIdentity;
 use crate::{Client, CommittedOffset, ErrorCode, GroupConsumer, Refusal, RequestError, TopicPartition};
 

@@ -2,9 +2,9 @@
 //! dangerous or contradictory ones are refused.
 
 use super::*;
-use crate::authorization::Authorization;
-use crate::listener::{Endpoint, Listener};
-use crate::unresolved::Unresolved;
+use crate::settings::authorization::Authorization;
+use crate::settings::interdependent_keys::Unresolved;
+use crate::settings::listener::{Endpoint, Listener};
 
 fn load(file: &str, overrides: &[(&str, &str)]) -> Result<Loaded, ConfigError> {
     let overrides = overrides.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();

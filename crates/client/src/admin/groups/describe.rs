@@ -9,7 +9,7 @@ use wire::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
 };
 
-use crate::group::{Coordinator, assigned_in, subscribed_in};
+use crate::coordinator::{Coordinator, assigned_in, subscribed_in};
 use crate::{Admin, Broker, CallError, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// A group with its state and its members, as [`Admin::describe_groups`] returns it.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::member::{Member, named};
 use crate::TopicPartition;
-use crate::group::member_metadata::{decode_cooperative, decode_sticky};
+use crate::coordinator::member_metadata::{decode_cooperative, decode_sticky};
 
 /// The partitions that a member says it has, and the generation of the group in which it got them.
 type Claims = (Vec<TopicPartition>, i32);

@@ -1,7 +1,7 @@
 use record::{BatchHeader, Offset, PartitionIndex, ProducerEpoch};
 
-use super::super::delivery::Stored;
 use super::*;
+use crate::producer::delivery::Stored;
 
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };

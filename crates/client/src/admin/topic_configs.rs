@@ -1,0 +1,108 @@
+//! Requests that read and change the configs of topics.
+
+use wire::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
+};
+
+use super::{Admin, ConfigResource};
+use crate::{Outcomes, Refusal, RequestError};
+
+const TOPIC: i8 = 2;
+
+/// A config of a topic with its present value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicConfig {
+    /// Kafka's key for the config, such as `retention.ms`.
+    pub key: String,
+    /// The value of the config; `None` if it is a secret.
+    pub value: Option<String>,
+    /// The place that the config's value comes from, such as the topic itself or the default.
+    pub source: ConfigSource,
+}
+
+/// The place that the value of a config comes from (KIP-226).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConfigSource {
+    /// The value was set for the topic itself.
+    Topic,
+    /// The value was set at run time for the responding broker, or for all brokers.
+    DynamicBroker,
+    /// The value is from the settings that the broker was started with.
+    StaticBroker,
+    /// The value is Kafka's or the broker's default.
+    Default,
+    /// The value comes from a place that this client does not know.
+    Unknown,
+}
+
+impl std::fmt::Display for ConfigSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            ConfigSource::Topic => "topic",
+            ConfigSource::DynamicBroker => "dynamic broker",
+            ConfigSource::StaticBroker => "static broker",
+            ConfigSource::Default => "default",
+            ConfigSource::Unknown => "unknown",
+        })
+    }
+}
+
+impl ConfigSource {
+    fn from_code(code: i8) -> ConfigSource {
+        match code {
+            1 => ConfigSource::Topic,
+            2 | 3 => ConfigSource::DynamicBroker,
+            4 => ConfigSource::StaticBroker,
+            5 => ConfigSource::Default,
+            _ => ConfigSource::Unknown,
+        }
+    }
+}
+
+impl Admin {
+    /// Returns all configs of these topics, sorted by key.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn describe_topic_configs(
+        &self,
+        topics: &[&str],
+    ) -> Result<Outcomes<String, Vec<TopicConfig>>, RequestError> {
+        let resource =
+            |&name| DescribeConfigsResource { resource_type: TOPIC, resource_name: name, configuration_keys: None };
+        let resources = topics.iter().map(resource).collect();
+        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
+        let frame = self.client.any_connection().await?.call(&request).await?;
+        let response = frame.read::<DescribeConfigsResponse<'_>>()?;
+        let outcomes = response.results.iter().map(|result| {
+            let name = result.resource_name;
+            let checked = Refusal::check_with(result.error_code, result.error_message, || format!("topic `{name}`"));
+            (name.to_owned(), checked.map(|()| by_key(result.configs.iter())))
+        });
+        Ok(outcomes.collect())
+    }
+
+    /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults. Either all
+    /// changes take effect or none.
+    ///
+    /// # Errors
+    /// The broker refused, or did not respond. Without a response the configs may have been changed.
+    pub async fn alter_topic_configs(
+        &self,
+        topic: &str,
+        changes: &[(String, Option<String>)],
+    ) -> Result<(), RequestError> {
+        self.alter_configs(&ConfigResource::Topic(topic.to_owned()), changes).await
+    }
+}
+
+fn by_key<'a>(configs: impl Iterator<Item = DescribeConfigsResourceResult<'a>>) -> Vec<TopicConfig> {
+    let config = |config: DescribeConfigsResourceResult<'_>| TopicConfig {
+        key: config.name.to_owned(),
+        value: config.value.filter(|_| !config.is_sensitive).map(str::to_owned),
+        source: ConfigSource::from_code(config.config_source),
+    };
+    let mut configs: Vec<TopicConfig> = configs.map(config).collect();
+    configs.sort_by(|a, b| a.key.cmp(&b.key));
+    configs
+}

@@ -1,0 +1,29 @@
+//! The state that the clones of a producer and their background task share.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use tokio::sync::{Notify, Semaphore};
+
+use super::ProducerConfig;
+use super::accumulator::Queues;
+use super::transaction::TransactionScope;
+use crate::Client;
+use crate::mutex::lock;
+
+pub(super) struct Shared {
+    pub(super) client: Client,
+    pub(super) config: ProducerConfig,
+    pub(super) queues: Mutex<Queues>,
+    /// The free bytes of the producer's buffer, as permits.
+    pub(super) room: Semaphore,
+    /// Wakes the sender task when a batch is due, or when the time at which the next one is due has changed.
+    pub(super) work: Notify,
+    /// The transaction that all records belong to; `None` outside of transactions.
+    pub(super) transaction: Option<Arc<TransactionScope>>,
+}
+
+impl Shared {
+    pub(super) fn queues(&self) -> MutexGuard<'_, Queues> {
+        lock(&self.queues)
+    }
+}

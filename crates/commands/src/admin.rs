@@ -1,0 +1,10 @@
+//! The commands that show and change a running cluster through Kafka's admin requests, one module for each.
+
+pub mod acl;
+pub mod cluster;
+pub mod config;
+pub mod group;
+pub mod quota;
+pub mod topic;
+pub mod txn;
+pub mod user;

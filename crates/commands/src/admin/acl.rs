@@ -1,0 +1,383 @@
+//! `ottla acl`: adds, lists and removes access rules (ACLs), and tells which one decides.
+
+use std::net::IpAddr;
+
+use access::{Hosts, Resource};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use client::{
+    AccessQuestion, Acl, AclFilter, Admin, CallError, ErrorCode, Operation, Outcomes, Pattern, PatternFilter,
+    Permission, RequestError, ResourceType,
+};
+use serde_json::{Value, json};
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::output::{Output, table};
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla acl add --user alice --do write --topic orders
+  ottla acl add --user bob --do read --topic orders --group readers
+  ottla acl list --user bob
+  ottla acl check --user alice --do write --topic orders
+  ottla acl remove --user bob --do read --topic orders";
+
+/// The hint for a broker without an authorizer.
+const HOW_TO_SWITCH_ON: &str =
+    "start the nodes with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// Add, show, remove and check the rules that say who may do what (ACLs)
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Command {
+    Add(Add),
+    List(List),
+    Remove(Remove),
+    Check(Check),
+}
+
+/// The resources that rules are about.
+#[derive(Debug, clap::Args)]
+struct Resources {
+    /// Topic; `*` stands for all topics
+    #[arg(long, value_name = "NAME")]
+    topic: Vec<String>,
+    /// Group of consumers; `*` stands for all groups
+    #[arg(long, value_name = "NAME")]
+    group: Vec<String>,
+    /// Transactional id of producers; `*` stands for all
+    #[arg(long, value_name = "ID")]
+    transactional_id: Vec<String>,
+    /// The cluster itself
+    #[arg(long)]
+    cluster: bool,
+}
+
+/// Add a rule for each user, operation and resource; a rule that exists is not added again
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla acl add --user alice --do write --topic orders
+  ottla acl add --user bob --do read --topic orders --group readers
+  ottla acl add --user etl --do read,write --topic staging- --prefix --host 10.0.0.0/8
+  ottla acl add --user mallory --deny --do all --topic '*'
+
+The right to read, write, delete or alter includes the right to describe. A rule that denies wins over all that allow.")]
+pub struct Add {
+    /// User that the rule is about, or a principal such as `User:alice`; `*` stands for everybody
+    #[arg(long, value_name = "NAME", value_parser = principal, required = true)]
+    user: Vec<String>,
+    /// Operation that the rule allows
+    #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation(), required = true)]
+    operations: Vec<Operation>,
+    #[command(flatten)]
+    on: Resources,
+    /// Take the names of resources as the beginnings of names
+    #[arg(long)]
+    prefix: bool,
+    /// Deny the operation instead of allowing it
+    #[arg(long)]
+    deny: bool,
+    /// IP address from which the user connects, a range such as 10.0.0.0/8, or `*` for any
+    #[arg(long, value_name = "ADDRESS", value_parser = hosts, default_value = "*")]
+    host: String,
+}
+
+/// List the rules, or only those that apply to a resource
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla acl list
+  ottla acl list --topic orders                      also rules for `*` and for the beginning of the name
+  ottla acl list --json | jq -r 'select(.permission == \"deny\") | .principal'")]
+pub struct List {
+    /// Show only the rules about this user; those about everybody have the user `*`
+    #[arg(long, value_name = "NAME", value_parser = principal)]
+    user: Option<String>,
+    #[command(flatten)]
+    on: Resources,
+}
+
+/// Remove the rules that match all options; the options of `ottla acl add` remove what it has added
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla acl remove --user bob --do read --topic orders
+  ottla acl remove --user mallory --deny
+  ottla acl remove --topic staging- --prefix")]
+pub struct Remove {
+    /// User that the rules are about, or a principal such as `User:alice`; `*` stands for rules about everybody
+    #[arg(long, value_name = "NAME", value_parser = principal, required_unless_present_any = ["topic", "group", "transactional_id", "cluster"])]
+    user: Vec<String>,
+    /// Operation in the rules; any without this option
+    #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation())]
+    operations: Vec<Operation>,
+    #[command(flatten)]
+    on: Resources,
+    /// Remove rules about the beginnings of names
+    #[arg(long)]
+    prefix: bool,
+    /// Remove rules that deny, instead of those that allow
+    #[arg(long)]
+    deny: bool,
+    /// Host in the rules, as `ottla acl list` shows it; any without this option
+    #[arg(long, value_name = "ADDRESS")]
+    host: Option<String>,
+}
+
+/// Tell whether a user may do something, and which rule decides
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla acl check --user alice --do write --topic orders
+  ottla acl check --user bob --do read --topic orders --group readers --host 10.0.0.7
+
+The exit code is 0 if everything is allowed, and 1 otherwise. Only Ottla brokers answer.")]
+pub struct Check {
+    /// User that would do it, or a principal such as `User:alice`
+    #[arg(long, value_name = "NAME", value_parser = principal)]
+    user: String,
+    /// Operation to check
+    #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation(), required = true)]
+    operations: Vec<Operation>,
+    #[command(flatten)]
+    on: Resources,
+    /// IP address from which the user would connect
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
+    host: IpAddr,
+}
+
+/// Parses the name of a user or a whole principal.
+fn principal(text: &str) -> Result<String, String> {
+    match text {
+        "" => Err("expected the name of a user".to_owned()),
+        text if text.starts_with("User:") => Ok(text.to_owned()),
+        name => Ok(format!("User:{name}")),
+    }
+}
+
+fn operation() -> impl TypedValueParser<Value = Operation> {
+    PossibleValuesParser::new(Operation::EACH.iter().map(|operation| operation.name()))
+        .try_map(|name| name.parse::<Operation>())
+}
+
+/// Checks that a rule with this host can ever apply.
+fn hosts(text: &str) -> Result<String, String> {
+    match Hosts::parse(text) {
+        Hosts::None => Err("expected an IP address, a range such as 10.0.0.0/8, or `*`".to_owned()),
+        Hosts::Any | Hosts::Range { .. } => Ok(text.to_owned()),
+    }
+}
+
+impl Resources {
+    /// Returns the type and the name of each resource.
+    fn named(&self) -> Vec<(ResourceType, &str)> {
+        let lists = [
+            (ResourceType::Topic, &self.topic),
+            (ResourceType::Group, &self.group),
+            (ResourceType::TransactionalId, &self.transactional_id),
+        ];
+        let named = lists.into_iter().flat_map(|(kind, names)| names.iter().map(move |name| (kind, name.as_str())));
+        named.chain(self.cluster.then_some((ResourceType::Cluster, Resource::CLUSTER.name))).collect()
+    }
+
+    /// Returns each resource with each of the operations that exist on it.
+    ///
+    /// # Errors
+    /// There is no resource, or an operation exists on none of them.
+    fn with(&self, operations: &[Operation]) -> Result<Vec<(ResourceType, &str, Operation)>, Failure> {
+        let named = self.named();
+        if named.is_empty() {
+            return Err(Failure::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
+        }
+        // The cluster would refuse the rules for this resource, and take the others.
+        if let Some((kind, _)) = named.iter().find(|(_, name)| name.is_empty()) {
+            return Err(Failure::usage(format!("the name of a {kind} must not be empty")));
+        }
+        let exists = |kind: ResourceType, operation: Operation| {
+            operation == Operation::All || kind.operations().contains(&operation)
+        };
+        if let Some(operation) = operations.iter().find(|one| !named.iter().any(|(kind, _)| exists(*kind, **one))) {
+            let (kind, _) = named[0];
+            let known: Vec<&str> = kind.operations().iter().map(|operation| operation.name()).collect();
+            let known = known.join(", ");
+            return Err(Failure::usage(format!("`{operation}` doesn't exist for a {kind}; these do: all, {known}")));
+        }
+        let each = named.iter().flat_map(|(kind, name)| operations.iter().map(|one| (*kind, *name, *one)));
+        Ok(each.filter(|(kind, _, operation)| exists(*kind, *operation)).collect())
+    }
+}
+
+/// Runs a subcommand of `ottla acl`.
+pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let admin = connect.client().await?.admin();
+    match command {
+        Command::Add(args) => add(&args, &admin, output).await,
+        Command::List(args) => list(&args, &admin, output).await,
+        Command::Remove(args) => remove(&args, &admin, output).await,
+        Command::Check(args) => check(&args, &admin, output).await,
+    }
+}
+
+async fn add(args: &Add, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let on = args.on.with(&args.operations)?;
+    let acl = |(principal, (kind, name, operation)): (&String, &(ResourceType, &str, Operation))| Acl {
+        resource_type: *kind,
+        pattern: if args.prefix && *kind != ResourceType::Cluster { Pattern::Prefixed } else { Pattern::Literal },
+        resource_name: (*name).into(),
+        principal: principal.as_str().into(),
+        host: args.host.as_str().into(),
+        operation: *operation,
+        permission: permission(args.deny),
+    };
+    let acls: Vec<Acl> = args.user.iter().flat_map(|user| on.iter().map(move |on| (user, on))).map(acl).collect();
+    let added = admin.create_acls(&acls).await?;
+    report(added.into_iter().map(|(acl, added)| added.map(|()| vec![acl])), "added", output)
+}
+
+async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let of_user = AclFilter { principal: args.user.clone(), ..AclFilter::default() };
+    let applying = |(kind, name): (ResourceType, &str)| AclFilter {
+        resource_type: Some(kind),
+        resource_name: Some(name.to_owned()),
+        pattern: PatternFilter::Match,
+        ..of_user.clone()
+    };
+    let mut filters: Vec<AclFilter> = args.on.named().into_iter().map(applying).collect();
+    if filters.is_empty() {
+        filters.push(of_user);
+    }
+    let mut acls = Vec::new();
+    for filter in &filters {
+        acls.extend(admin.describe_acls(filter).await.map_err(explained)?);
+    }
+    acls.sort();
+    acls.dedup();
+    if output.json {
+        return Ok(acls.iter().try_for_each(|acl| output.line("", &fields(acl)))?);
+    }
+    let mut table = table(&["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "HOST"], &[]);
+    for acl in &acls {
+        let resource = match acl.pattern {
+            _ if acl.resource_type == ResourceType::Cluster => acl.resource_type.to_string(),
+            Pattern::Literal => format!("{} {}", acl.resource_type, acl.resource_name),
+            Pattern::Prefixed => format!("{} {}...", acl.resource_type, acl.resource_name),
+        };
+        let (permission, operation) = (acl.permission.to_string(), acl.operation.to_string());
+        table.add_row([acl.principal.to_string(), permission, operation, resource, acl.host.to_string()]);
+    }
+    Ok(output.table(&table)?)
+}
+
+async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let any = AclFilter { host: args.host.clone(), permission: Some(permission(args.deny)), ..AclFilter::default() };
+    let pattern = if args.prefix { Pattern::Prefixed } else { Pattern::Literal };
+    let mut filters = vec![any];
+    each(&mut filters, &args.user, |filter, user| filter.principal = Some(user.clone()));
+    each(&mut filters, &args.operations, |filter, operation| filter.operation = Some(*operation));
+    each(&mut filters, &args.on.named(), |filter, (kind, name)| {
+        filter.resource_type = Some(*kind);
+        filter.resource_name = Some((*name).to_owned());
+        filter.pattern = PatternFilter::Kind(if *kind == ResourceType::Cluster { Pattern::Literal } else { pattern });
+    });
+    let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
+    if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
+        return Err(Failure::of(crate::failure::Kind::Existence, "no ACL matches: `ottla acl list` shows them"));
+    }
+    report(removed.into_iter().map(|(_, removed)| removed), "removed", output)
+}
+
+/// Replaces each filter by one for each of `values`, which `set` stores in it. Does nothing if there are none.
+fn each<T>(filters: &mut Vec<AclFilter>, values: &[T], set: impl Fn(&mut AclFilter, &T)) {
+    if values.is_empty() {
+        return;
+    }
+    let with = |filter: &AclFilter, value: &T| {
+        let mut filter = filter.clone();
+        set(&mut filter, value);
+        filter
+    };
+    *filters = filters.iter().flat_map(|filter| values.iter().map(move |value| with(filter, value))).collect();
+}
+
+async fn check(args: &Check, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let questions: Vec<AccessQuestion> = args
+        .on
+        .with(&args.operations)?
+        .into_iter()
+        .map(|(resource_type, name, operation)| AccessQuestion {
+            principal: args.user.clone(),
+            host: args.host,
+            operation,
+            resource_type,
+            resource_name: Some(name.to_owned()),
+        })
+        .collect();
+    let decisions = match admin.check_access(&questions).await {
+        Err(RequestError::Call(CallError::Closed { address, .. })) => {
+            return Err(Failure::failed(format!("{address} doesn't tell what it would decide: only Ottla brokers do")));
+        }
+        decisions => decisions.map_err(explained)?,
+    };
+    let mut denied = 0;
+    for (question, decision) in questions.iter().zip(&decisions) {
+        let AccessQuestion { principal, operation, resource_type: kind, resource_name, .. } = question;
+        let resource = Resource { kind: *kind, name: resource_name.as_deref().unwrap_or_default() };
+        let (verdict, reason) = (if decision.is_allowed { "allowed" } else { "denied" }, &decision.reason);
+        denied += usize::from(!decision.is_allowed);
+        let scripts = json!({
+            "principal": principal,
+            "operation": operation.name(),
+            "resource_type": kind.name(),
+            "resource": resource.name,
+            "allowed": decision.is_allowed,
+            "reason": reason,
+        });
+        output.line(&format!("{verdict}: {operation} on {resource}, because: {reason}"), &scripts)?;
+    }
+    match denied {
+        0 => Ok(()),
+        _ => Err(Failure::failed(format!("{} may not do everything", args.user))),
+    }
+}
+
+fn permission(denies: bool) -> Permission {
+    if denies { Permission::Deny } else { Permission::Allow }
+}
+
+/// Prints the rules that were added or removed. Fails with the errors of all others.
+fn report(
+    results: impl Iterator<Item = Result<Vec<Acl>, client::Refusal>>,
+    done: &str,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut failures = Vec::new();
+    for result in results {
+        match result {
+            Ok(acls) => acls.iter().try_for_each(|acl| output.line(&format!("{done}: {acl}"), &fields(acl)))?,
+            Err(refusal) => failures.push(explained(refusal)),
+        }
+    }
+    Failure::of_all(failures)
+}
+
+/// Adds a hint to the error of a broker without an authorizer.
+fn explained(error: impl Into<RequestError>) -> Failure {
+    let error = error.into();
+    match error.code() {
+        Some(ErrorCode::SECURITY_DISABLED) => Failure::from(error).with_hint(Some(HOW_TO_SWITCH_ON)),
+        _ => Failure::from(error),
+    }
+}
+
+fn fields(acl: &Acl) -> Value {
+    json!({
+        "principal": &*acl.principal,
+        "permission": acl.permission.name(),
+        "operation": acl.operation.name(),
+        "resource_type": acl.resource_type.name(),
+        "resource": &*acl.resource_name,
+        "pattern": acl.pattern.name(),
+        "host": &*acl.host,
+    })
+}

@@ -1,0 +1,169 @@
+//! One node in the overview of a cluster.
+
+use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
+
+use super::status_poll::{QuorumState, Survey};
+use crate::replicas::follower_lag::Behind;
+
+/// A node with its share of the partitions, its role and its state.
+#[derive(Debug)]
+pub struct Node {
+    /// The id, address and rack of the node.
+    pub broker: Broker,
+    /// `false` for a node that only decides (`process.roles=controller`). It may have replicas from its time as a broker.
+    pub has_partitions: bool,
+    /// The state of the node, by the metadata and by its own answer.
+    pub state: State,
+    /// `true` if the node gets no new partitions.
+    pub is_cordoned: bool,
+    /// The number of partitions that the node leads.
+    pub leads: usize,
+    /// The number of partitions of which the node has a replica.
+    pub replicas: usize,
+    /// The number of those replicas whose logs the node can't open.
+    pub offline: usize,
+    /// The records that the node's replicas lack; `None` if the leaders don't tell it.
+    pub behind: Option<Behind>,
+    /// The part of the node in the metadata quorum; `None` if the brokers don't tell it.
+    pub role: Option<&'static str>,
+    /// The number of metadata records that the node lacks; `None` if unknown.
+    pub lag: Option<i64>,
+}
+
+/// The state of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum State {
+    /// The node is in service, and answers.
+    Running,
+    /// The metadata has the node in service, but it doesn't answer this command.
+    Silent,
+    /// The node answers, but is fenced: it is starting, or its heartbeats don't reach the controller.
+    Fenced,
+    /// The node is out of service, and doesn't answer.
+    Down,
+}
+
+impl State {
+    /// Returns the word for the state in tables and in JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            State::Running => "running",
+            State::Silent => "no answer",
+            State::Fenced => "fenced",
+            State::Down => "down",
+        }
+    }
+}
+
+impl Node {
+    /// Returns all brokers and controllers of the cluster, sorted by id. `behind` is not set.
+    pub fn all(survey: &Survey, topics: &[Topic]) -> Vec<Node> {
+        let former = survey.description.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
+        let (registered, voters) = (&survey.description.brokers, voters(survey));
+        let node = |one: &RegisteredBroker| match former.contains(&one.broker.id) {
+            true => {
+                let voter = voters.iter().find(|voter| voter.id == one.broker.id);
+                Node::of_controller(voter.unwrap_or(&one.broker).clone(), survey, topics)
+            }
+            false => Node::of_broker(one.broker.clone(), one.is_fenced, survey, topics),
+        };
+        let mut nodes: Vec<Node> = registered.iter().map(node).collect();
+        let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
+        let controllers = voters.iter().filter(|voter| !is_broker(voter.id));
+        nodes.extend(controllers.map(|voter| Node::of_controller(voter.clone(), survey, topics)));
+        nodes.sort_by_key(|node| node.broker.id);
+        nodes
+    }
+
+    /// Returns whether the controllers have taken the node out of service.
+    pub fn is_down(&self) -> bool {
+        matches!(self.state, State::Fenced | State::Down)
+    }
+
+    fn of_broker(broker: Broker, is_fenced: bool, survey: &Survey, topics: &[Topic]) -> Node {
+        let (id, answers) = (broker.id, &survey.answers);
+        let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
+        let state = match (is_fenced, answers.is_silent(id)) {
+            (false, false) => State::Running,
+            (false, true) => State::Silent,
+            (true, false) => State::Fenced,
+            (true, true) => State::Down,
+        };
+        let quorum = working(survey);
+        let replica = quorum.and_then(|quorum| quorum.voters.iter().chain(&quorum.observers).find(|one| one.id == id));
+        let end = replica.and_then(|replica| replica.log_end_offset);
+        Node {
+            broker,
+            has_partitions: true,
+            state,
+            is_cordoned: survey.description.status.as_ref().is_some_and(|status| status.cordoned.contains(&id)),
+            leads: partitions().filter(|partition| partition.leader == id).count(),
+            replicas: partitions().filter(|partition| partition.replicas.contains(&id)).count(),
+            offline: answers.status(id).map_or(0, |status| status.offline_replicas),
+            behind: None,
+            role: role(id, survey),
+            lag: quorum.zip(end).map(|(quorum, end)| (quorum.high_watermark - end).max(0)),
+        }
+    }
+
+    /// Returns a node that only decides. Its listener may be closed to this command, so the word of the active
+    /// controller counts if that has given one.
+    fn of_controller(voter: Broker, survey: &Survey, topics: &[Topic]) -> Node {
+        let (id, answers) = (voter.id, &survey.answers);
+        let active = working(survey).and_then(|quorum| quorum.leader);
+        let state = match active.and_then(|active| answers.status(active)) {
+            Some(status) if status.silent_voters.contains(&id) => State::Down,
+            None if active != Some(id) && answers.is_silent(id) => State::Silent,
+            _ => State::Running,
+        };
+        Node { has_partitions: false, state, is_cordoned: false, ..Node::of_broker(voter, false, survey, topics) }
+    }
+}
+
+/// Returns the quorum as its active controller has described it; `None` if that hasn't happened.
+pub fn working(survey: &Survey) -> Option<&Quorum> {
+    match &survey.quorum {
+        QuorumState::Working(quorum) => Some(quorum),
+        QuorumState::Untold(_) | QuorumState::Lost => None,
+    }
+}
+
+/// Returns the voters whose addresses are known.
+fn voters(survey: &Survey) -> Vec<Broker> {
+    let broker = |(id, address)| Broker { id, address, rack: None };
+    match working(survey) {
+        Some(quorum) => {
+            quorum.voters.iter().filter_map(|one| Some((one.id, one.address.clone()?))).map(broker).collect()
+        }
+        None => survey.answers.voters().iter().cloned().map(broker).collect(),
+    }
+}
+
+fn role(id: BrokerId, survey: &Survey) -> Option<&'static str> {
+    let votes = match working(survey) {
+        Some(quorum) if quorum.leader == Some(id) => return Some("active controller"),
+        Some(quorum) => quorum.voters.iter().any(|voter| voter.id == id),
+        None if survey.answers.voters().is_empty() => return None,
+        None => survey.answers.voters().iter().any(|(voter, _)| *voter == id),
+    };
+    Some(if votes { "controller" } else { "broker" })
+}
+
+#[cfg(test)]
+impl Node {
+    /// Returns a controller and broker for tests, which has `replicas` and lacks no metadata.
+    pub fn example(id: i32, state: State, replicas: usize) -> Node {
+        Node {
+            broker: Broker { id: BrokerId(id), address: format!("host-{id}:9092").parse().unwrap(), rack: None },
+            has_partitions: true,
+            state,
+            is_cordoned: false,
+            leads: 0,
+            replicas,
+            offline: 0,
+            behind: None,
+            role: Some("controller"),
+            lag: Some(0),
+        }
+    }
+}

@@ -1,0 +1,240 @@
+//! Everything that is wrong with a cluster, each in a sentence with its remedy. `ottla cluster --check` fails on any.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::{BrokerId, OverriddenSetting, Partition, Topic};
+use serde_json::{Value, json};
+
+use super::node_statuses::Answers;
+use super::node_summary::{Node, State};
+use crate::output::formatting::plural;
+
+/// The number of metadata records that a node may lack before `ottla cluster` warns.
+const LAG_MAX: i64 = 1000;
+
+/// Returns the problems of `nodes`. `voters` is the number of controllers, 0 if unknown.
+pub fn of_nodes(nodes: &[Node], voters: usize) -> Vec<String> {
+    let mut problems: Vec<String> =
+        nodes.iter().flat_map(|node| [state(node), cordon(node), offline(node)]).flatten().collect();
+    let is_absent = |node: &&Node| matches!(node.state, State::Down | State::Silent);
+    let absent =
+        nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
+    if voters > 2 && voters.checked_sub(absent.count()) == Some(voters / 2 + 1) {
+        problems.push(format!("only {} of {voters} controllers run: one more failure ends the quorum", voters / 2 + 1));
+    }
+    if voters == 2 {
+        problems.push("the cluster has two controllers, and needs both: add a third node".to_owned());
+    }
+    problems
+}
+
+fn state(node: &Node) -> Option<String> {
+    let (id, address) = (node.broker.id, &node.broker.address);
+    Some(match (node.state, node.replicas) {
+        (State::Down, 0) => format!("node {id} is down: start it, or remove it with `ottla cluster remove {id}`"),
+        (State::Down, replicas) => format!(
+            "node {id} is down and has {}: start it, or move them to other nodes with `ottla cluster drain {id}`",
+            plural(replicas as u64, "partition")
+        ),
+        (State::Fenced, _) => {
+            format!("node {id} runs but is not in service: wait if it is starting, and otherwise read its log")
+        }
+        (State::Silent, _) => {
+            format!("node {id} doesn't answer at {address}: check that it runs, and that this machine can reach it")
+        }
+        (State::Running, replicas @ 1..) if !node.has_partitions => format!(
+            "node {id} is only a controller, but has {} from its time as a broker: move them to other nodes with \
+             `ottla cluster drain {id}`, or start it with process.roles=broker,controller",
+            plural(replicas as u64, "partition")
+        ),
+        (State::Running, _) if node.lag.is_some_and(|lag| lag > LAG_MAX) => {
+            format!("node {id} is late: it lacks the latest changes of topics and settings")
+        }
+        (State::Running, _) => return None,
+    })
+}
+
+fn cordon(node: &Node) -> Option<String> {
+    let id = node.broker.id;
+    (node.is_cordoned && !node.is_down()).then(|| {
+        // The metadata say that all log directories of a node have failed by cordoning them.
+        if node.offline > 0 {
+            return format!("node {id} is cordoned, or all its disks have failed: it gets no new partitions");
+        }
+        format!(
+            "node {id} is cordoned, so it gets no new partitions: finish its removal with `ottla cluster drain {id}`, \
+             or end the cordon with `ottla cluster drain {id} --cancel`"
+        )
+    })
+}
+
+fn offline(node: &Node) -> Option<String> {
+    let (id, replicas) = (node.broker.id, plural(node.offline as u64, "replica"));
+    (node.offline > 0)
+        .then(|| format!("node {id} can't open the logs of {replicas}: read its log, and check its disks"))
+}
+
+/// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
+pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
+    let runs = |id: &BrokerId| {
+        nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == State::Running)
+    };
+    let all_run = |partition: &Partition| partition.replicas.iter().all(runs);
+    let count = |is_counted: &dyn Fn(&Partition) -> bool| {
+        topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
+    };
+    let is_led = |partition: &Partition| partition.leader != BrokerId::NONE;
+    let is_out = |node: &Node| node.replicas > 0 && (!node.has_partitions || node.state != State::Running);
+    let remedy = match nodes.iter().any(|node| node.has_partitions && node.state == State::Down) {
+        true => "start the nodes that are down",
+        false if nodes.iter().any(is_out) => "see the nodes above",
+        false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
+    };
+    let found = [
+        (count(&|one| !is_led(one) && !one.replicas.iter().any(runs)), "no broker leads", format!(": {remedy}")),
+        (
+            count(&|one| !is_led(one) && all_run(one)),
+            "no broker leads",
+            " although the nodes run: wait if one is starting. If a disk failed or was replaced, bring it back, or go \
+             on without its records with `ottla cluster elect`"
+                .to_owned(),
+        ),
+        (
+            too_few_in_sync,
+            "too few replicas are in sync in",
+            format!(", so producers with acks=all get errors: {remedy}"),
+        ),
+        (
+            count(&|one| is_led(one) && one.isr.len() < one.replicas.len()),
+            "replicas are out of sync in",
+            format!(", so no further node should be stopped: {remedy}"),
+        ),
+    ];
+    let found = found.into_iter().filter(|(count, ..)| *count > 0);
+    let found = found.map(|(count, before, after)| format!("{before} {}{after}", plural(count as u64, "partition")));
+    waiting(topics, runs).into_iter().chain(found).collect()
+}
+
+/// Describes the partitions that have no leader although some of their replicas run: they wait for the others.
+fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String> {
+    let is_waiting = |one: &&Partition| {
+        one.leader == BrokerId::NONE && one.replicas.iter().any(&runs) && !one.replicas.iter().all(&runs)
+    };
+    let waiting: Vec<&Partition> = topics.iter().flat_map(|topic| &topic.partitions).filter(is_waiting).collect();
+    let absent: BTreeSet<&BrokerId> = waiting.iter().flat_map(|one| &one.replicas).filter(|id| !runs(id)).collect();
+    let ids: Vec<String> = absent.iter().map(ToString::to_string).collect();
+    let (nodes, them) = if ids.len() == 1 { ("node", "it") } else { ("nodes", "them") };
+    let wait = if waiting.len() == 1 { "waits" } else { "wait" };
+    (!waiting.is_empty()).then(|| {
+        format!(
+            "{} {wait} for {nodes} {}, which may have records that the running nodes lack: start {them}, or go on \
+             without these records with `ottla cluster elect`",
+            plural(waiting.len() as u64, "partition"),
+            ids.join(", ")
+        )
+    })
+}
+
+/// A setting that is not in force, with the nodes that were started with it.
+#[derive(Debug)]
+pub struct NotInForce {
+    setting: OverriddenSetting,
+    nodes: Vec<BrokerId>,
+}
+
+impl NotInForce {
+    /// Returns the settings that the nodes have reported, each one once.
+    pub fn all(answers: &Answers) -> Vec<NotInForce> {
+        let mut nodes: BTreeMap<&OverriddenSetting, Vec<BrokerId>> = BTreeMap::new();
+        for status in answers.statuses() {
+            status.overridden.iter().for_each(|setting| nodes.entry(setting).or_default().push(status.node));
+        }
+        nodes.into_iter().map(|(setting, nodes)| NotInForce { setting: setting.clone(), nodes }).collect()
+    }
+
+    /// Returns whether the setting is a problem. The cluster stores `min.insync.replicas` by itself, and records depend
+    /// on it; other configs are stored because an operator wanted to override the files.
+    pub fn is_problem(&self) -> bool {
+        self.setting.key == "min.insync.replicas"
+    }
+
+    /// Describes the setting for people.
+    pub fn text(&self) -> String {
+        let OverriddenSetting { key, value, in_force, command } = &self.setting;
+        let ids: Vec<String> = self.nodes.iter().map(BrokerId::to_string).collect();
+        let nodes = format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "));
+        format!(
+            "{key}={value} in the settings of {nodes} is not in force, because the cluster has stored {in_force}: run \
+             `{command}`, or remove the setting"
+        )
+    }
+
+    /// Describes the setting for scripts.
+    pub fn json(&self) -> Value {
+        let OverriddenSetting { key, value, in_force, command } = &self.setting;
+        let nodes: Vec<i32> = self.nodes.iter().map(|node| node.0).collect();
+        json!({"key": key, "value": value, "nodes": nodes, "in_force": in_force, "command": command})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use client::{LeaderEpoch, PartitionIndex, TopicId};
+
+    use super::*;
+
+    #[track_caller]
+    fn assert_begin(found: &[String], expected: &[&str]) {
+        let all_begin = found.iter().zip(expected).all(|(found, expected)| found.starts_with(expected));
+        assert!(found.len() == expected.len() && all_begin, "{found:#?}");
+    }
+
+    #[test]
+    fn each_problem_of_a_node_has_a_remedy() {
+        let nodes = [
+            Node::example(1, State::Running, 3),
+            Node::example(2, State::Down, 3),
+            Node { is_cordoned: true, ..Node::example(3, State::Down, 0) },
+            Node { lag: Some(5000), ..Node::example(4, State::Running, 0) },
+            Node::example(5, State::Fenced, 0),
+            Node::example(6, State::Silent, 3),
+            Node { is_cordoned: true, offline: 2, ..Node::example(7, State::Running, 3) },
+        ];
+        let expected = [
+            "node 2 is down and has 3 partitions: start it",
+            "node 3 is down: start it, or remove it with `ottla cluster remove 3`",
+            "node 4 is late",
+            "node 5 runs but is not in service",
+            "node 6 doesn't answer at host-6:9092",
+            "node 7 is cordoned",
+            "node 7 can't open the logs of 2 replicas",
+        ];
+        assert_begin(&of_nodes(&nodes, 3), &expected);
+        assert_begin(&of_nodes(&nodes[..1], 1), &[]);
+        assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
+        let absent = Node { role: Some("controller"), ..Node::example(2, State::Down, 0) };
+        assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers run"]);
+    }
+
+    #[test]
+    fn operators_are_told_to_start_nodes_only_if_some_are_down() {
+        let found = |second: State, leader: i32, isr: &[i32], too_few| {
+            let partition = Partition {
+                index: PartitionIndex(0),
+                leader: BrokerId(leader),
+                leader_epoch: LeaderEpoch(0),
+                replicas: vec![BrokerId(1), BrokerId(2)],
+                isr: isr.iter().copied().map(BrokerId).collect(),
+                offline_replicas: Vec::new(),
+            };
+            let topic = Topic { name: "t".into(), id: TopicId::ZERO, is_internal: false, partitions: vec![partition] };
+            of_partitions(&[Node::example(1, State::Running, 1), Node::example(2, second, 1)], &[topic], too_few)
+        };
+        let out_of_sync = "replicas are out of sync in 1 partition, so no further node should be stopped";
+        assert_begin(&found(State::Running, 1, &[1, 2], 0), &[]);
+        assert_begin(&found(State::Running, 1, &[1], 0), &[&format!("{out_of_sync}: wait")]);
+        assert_begin(&found(State::Down, 1, &[1], 1), &["too few replicas", &format!("{out_of_sync}: start")]);
+        assert_begin(&found(State::Down, -1, &[2], 0), &["1 partition waits for node 2, which may have records"]);
+        assert_begin(&found(State::Running, -1, &[2], 0), &["no broker leads 1 partition although the nodes run"]);
+    }
+}

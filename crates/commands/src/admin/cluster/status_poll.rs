@@ -1,0 +1,222 @@
+//! Asks all nodes of a cluster for their status at the same time, so that no dead or frozen node delays the others.
+//!
+//! Each node responds from what it knows itself. Requests that need the active controller come only afterwards, if
+//! there is one.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use client::{Address, Admin, BrokerId, CallError, Client, ConnectError, NodeDescription, Quorum, RequestError};
+use tokio::sync::mpsc::{self, Sender};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::node_statuses::{Answer, Answers, Asked, Verdict};
+use crate::failure::Failure;
+use crate::output::formatting::{duration, plural};
+
+/// The time between two questions to the same node.
+const ASK_EVERY: Duration = Duration::from_millis(100);
+/// The time for which the command waits for an active controller whose loss no node has reported.
+const CONTROLLER_WITHIN: Duration = Duration::from_secs(10);
+
+/// The answers of the nodes, and the state of the quorum.
+pub struct Survey {
+    /// The client for the node with the newest metadata.
+    pub admin: Admin,
+    /// The cluster as that node knows it.
+    pub description: NodeDescription,
+    /// The answers of all nodes.
+    pub answers: Answers,
+    /// The state of the metadata quorum.
+    pub quorum: QuorumState,
+}
+
+/// The state of the metadata quorum.
+pub enum QuorumState {
+    /// The active controller has described the quorum.
+    Working(Quorum),
+    /// The brokers refuse to describe the quorum, or lack the request.
+    Untold(RequestError),
+    /// No controller is active, so the metadata of all nodes may be outdated.
+    Lost,
+}
+
+impl Survey {
+    /// Asks the nodes until the state of the quorum is known. Fails if no bootstrap address leads to a node.
+    pub async fn take(client: &Client) -> Result<Survey, Failure> {
+        let (begun, admin) = (Instant::now(), client.admin());
+        let (address, first) = first_description(client).await?;
+        let (sender, mut received) = mpsc::channel(16);
+        let (answers, tasks) = (Answers::default(), JoinSet::new());
+        let mut asking = Asking { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
+        asking.begin(&address, &first);
+        let verdict = loop {
+            match asking.answers.verdict(begun.elapsed()) {
+                Verdict::Open => {}
+                verdict => break verdict,
+            }
+            if let Ok(Some((id, answer))) = timeout(ASK_EVERY / 2, received.recv()).await {
+                asking.note(id, answer);
+            }
+        };
+        let answers = asking.answers;
+        let source = match verdict {
+            Verdict::AskNode(id) => Some(id),
+            Verdict::Open | Verdict::NoQuorum => answers.newest().map(|status| status.node),
+        };
+        let source = source.and_then(|id| answers.0.get(&id));
+        let source = source.and_then(|asked| Some((asked.address.clone(), asked.description()?.clone())));
+        let (address, description) = source.unwrap_or((address, first));
+        let admin = admin.at(&address);
+        let quorum = if verdict == Verdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
+        Ok(Survey { admin, description, answers, quorum })
+    }
+
+    /// Returns the failure that says why there is no quorum and what to do; `None` if there is a quorum.
+    pub fn outage(&self) -> Option<Failure> {
+        matches!(self.quorum, QuorumState::Lost).then(|| Failure::failed(outage(&self.answers)))
+    }
+}
+
+/// The questions that are under way. Dropping the value ends them.
+struct Asking {
+    admin: Admin,
+    /// The id of the cluster that the first node has named.
+    cluster: String,
+    answers: Answers,
+    tasks: JoinSet<()>,
+    sender: Sender<(BrokerId, Answer)>,
+}
+
+impl Asking {
+    /// Begins with the description that the node at `address` has given. The command may reach that node only there.
+    fn begin(&mut self, address: &Address, first: &NodeDescription) {
+        let at_address = first.brokers.iter().map(|one| &one.broker).find(|broker| broker.address == *address);
+        let id = first.status.as_ref().map(|status| status.node).or(at_address.map(|broker| broker.id));
+        let id = id.unwrap_or(BrokerId::NONE);
+        self.ask(id, address, true);
+        self.note(id, Answer::Described(Box::new(first.clone())));
+    }
+
+    /// Stores the answer of a node, and asks the nodes that are named in it for the first time.
+    fn note(&mut self, id: BrokerId, mut answer: Answer) {
+        if let Answer::Described(told) = &answer {
+            let is_other = told.status.as_ref().is_some_and(|status| status.node != id);
+            if is_other || told.cluster_id != self.cluster {
+                answer = Answer::Silent;
+            } else {
+                self.ask_all(told);
+            }
+        }
+        self.answers.0.entry(id).and_modify(|asked| asked.answer = answer);
+    }
+
+    fn ask_all(&mut self, told: &NodeDescription) {
+        let voters = told.status.as_ref().map_or(&[][..], |status| &status.voters);
+        // A node that has become a controller alone may listen at another address than its broker did.
+        let former = told.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
+        voters.iter().filter(|(id, _)| former.contains(id)).for_each(|(id, address)| self.ask(*id, address, true));
+        for registered in &told.brokers {
+            let id = registered.broker.id;
+            self.ask(id, &registered.broker.address, !registered.is_fenced);
+        }
+        voters.iter().for_each(|(id, address)| self.ask(*id, address, true));
+    }
+
+    /// Asks a node again and again, unless that is under way.
+    fn ask(&mut self, id: BrokerId, address: &Address, is_expected: bool) {
+        if self.answers.0.contains_key(&id) {
+            return;
+        }
+        self.answers.0.insert(id, Asked { address: address.clone(), is_expected, answer: Answer::Pending });
+        let (admin, sender) = (self.admin.at(address), self.sender.clone());
+        self.tasks.spawn(async move {
+            loop {
+                let answer = answer(admin.describe_node().await);
+                // Each attempt with the wrong protocol puts a warning into the node's log.
+                let is_final = matches!(answer, Answer::Running);
+                if sender.send((id, answer)).await.is_err() || is_final {
+                    return;
+                }
+                sleep(ASK_EVERY).await;
+            }
+        });
+    }
+}
+
+/// Returns the first description that a node at a bootstrap address gives, with that address. If all fail, returns the
+/// error of the first address.
+async fn first_description(client: &Client) -> Result<(Address, NodeDescription), RequestError> {
+    let mut tasks = JoinSet::new();
+    for (index, address) in client.bootstrap().iter().cloned().enumerate() {
+        let admin = client.admin().at(&address);
+        tasks.spawn(async move { (index, admin.describe_node().await.map(|described| (address, described))) });
+    }
+    let mut errors = Vec::new();
+    while let Some(joined) = tasks.join_next().await {
+        match joined.expect("a request doesn't panic") {
+            (_, Ok(first)) => return Ok(first),
+            (index, Err(error)) => errors.push((index, error)),
+        }
+    }
+    Err(errors.into_iter().min_by_key(|(index, _)| *index).expect("a list of addresses is never empty").1)
+}
+
+fn answer(result: Result<NodeDescription, RequestError>) -> Answer {
+    match result {
+        Ok(description) => Answer::Described(Box::new(description)),
+        Err(RequestError::Call(CallError::Connect(error))) => match error {
+            ConnectError::NotABroker { .. } => Answer::Running,
+            // The handshake or the login has failed.
+            ConnectError::Io { source, .. }
+                if matches!(source.kind(), ErrorKind::InvalidData | ErrorKind::PermissionDenied) =>
+            {
+                Answer::Running
+            }
+            _ => Answer::Silent,
+        },
+        Err(RequestError::Call(CallError::TimedOut { .. })) => Answer::Silent,
+        Err(_) => Answer::Running,
+    }
+}
+
+async fn describe_quorum(admin: &Admin) -> QuorumState {
+    let described = async {
+        loop {
+            match admin.describe_quorum().await {
+                Ok(quorum) if quorum.leader.is_some() => return QuorumState::Working(quorum),
+                Err(error) if !error.is_retriable() => return QuorumState::Untold(error),
+                // Another controller is taking over.
+                Ok(_) | Err(_) => sleep(ASK_EVERY).await,
+            }
+        }
+    };
+    timeout(CONTROLLER_WITHIN, described).await.unwrap_or(QuorumState::Lost)
+}
+
+/// Returns the sentences on a cluster without an active controller: the reason, the age of what is known, the remedy.
+fn outage(answers: &Answers) -> String {
+    let silent = answers.0.iter().filter(|(id, _)| answers.is_silent(**id));
+    let silent: Vec<String> = silent.map(|(id, asked)| format!("node {id} at {}", asked.address)).collect();
+    let silent = if silent.is_empty() { String::new() } else { format!(" No answer from {}.", silent.join(", ")) };
+    let age = match answers.newest() {
+        Some(status) if status.is_starting => {
+            format!("Node {} has waited for a controller for {}", status.node, duration(status.metadata_age))
+        }
+        Some(status) => format!("What node {} knows is {} old", status.node, duration(status.metadata_age)),
+        None => "What the nodes know may be outdated".to_owned(),
+    };
+    let voters = answers.voters().len();
+    let remedy = match answers.lack_majority() {
+        true => format!(
+            "{} of {} must run: start them. If they are lost for good, see `ottla cluster recover --help`",
+            voters / 2 + 1,
+            plural(voters as u64, "controller")
+        ),
+        false => "Check that the controllers run and can reach each other, and read their logs. If most of them \
+                  have lost their disks, see `ottla cluster recover --help`"
+            .to_owned(),
+    };
+    format!("the cluster has no quorum, so leaders, topics and settings can't change.{silent} {age}. {remedy}")
+}

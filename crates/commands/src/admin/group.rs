@@ -1,0 +1,143 @@
+//! `ottla group`: lists, describes, resets and deletes groups of consumers, and shows their lag and history.
+
+mod describe;
+mod explain;
+mod lag;
+mod reset;
+mod reset_plan;
+
+use client::{Admin, ErrorCode, GroupDescription, GroupListing, Operation, Refusal};
+use serde_json::json;
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::input::confirmation::confirm;
+use crate::output::formatting::{or_dash, plural};
+use crate::output::{Output, table};
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla group list
+  ottla group describe readers
+  ottla group lag readers
+  ottla group reset readers --all-topics --to-earliest           only shows the changes
+  ottla group reset readers --all-topics --to-earliest --execute
+  ottla group explain readers";
+
+/// Show groups of consumers with their members, offsets and lag, and change their offsets
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Command {
+    List(List),
+    Describe(describe::Describe),
+    Lag(lag::Lag),
+    Reset(reset::Reset),
+    Delete(Delete),
+    Explain(explain::Explain),
+}
+
+/// List all groups
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla group list
+  ottla group list --state Empty --state Dead
+  ottla group list --type consumer --json | jq -r .group")]
+pub struct List {
+    /// Show only groups in this state, such as Stable or Empty; can be repeated
+    #[arg(long, value_name = "STATE")]
+    state: Vec<String>,
+    /// Show only groups of this type, classic or consumer; can be repeated
+    #[arg(long = "type", value_name = "TYPE")]
+    types: Vec<String>,
+}
+
+/// Delete groups without members, with all their offsets
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla group delete readers
+  ottla group delete readers writers --yes")]
+pub struct Delete {
+    /// Groups to delete
+    #[arg(required = true)]
+    groups: Vec<String>,
+    /// Delete without a question; there is none either if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Runs a subcommand of `ottla group`.
+pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let admin = connect.client().await?.admin();
+    match command {
+        Command::List(args) => list(&args, &admin, output).await,
+        Command::Describe(args) => describe::run(&args, &admin, output).await,
+        Command::Lag(args) => lag::run(&args, &admin, output).await,
+        Command::Reset(args) => reset::run(&args, &admin, output).await,
+        Command::Delete(args) => delete(&args, &admin, output).await,
+        Command::Explain(args) => explain::run(&args, &admin, output).await,
+    }
+}
+
+async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let states: Vec<&str> = args.state.iter().map(String::as_str).collect();
+    let types: Vec<&str> = args.types.iter().map(String::as_str).collect();
+    let groups = admin.list_groups(&states, &types).await?;
+    if output.json {
+        return Ok(groups.iter().try_for_each(|group| output.line("", &listed(group)))?);
+    }
+    let mut table = table(&["GROUP", "TYPE", "PROTOCOL", "STATE"], &[]);
+    for GroupListing { group_id, protocol_type, state, group_type } in groups {
+        table.add_row([group_id, or_dash(&group_type), or_dash(&protocol_type), or_dash(&state)]);
+    }
+    Ok(output.table(&table)?)
+}
+
+fn listed(group: &GroupListing) -> serde_json::Value {
+    json!({
+        "group": group.group_id,
+        "type": group.group_type,
+        "protocol": group.protocol_type,
+        "state": group.state,
+    })
+}
+
+async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let groups = args.groups.join(", ");
+    let question = format!("delete {} and all offsets ({groups})?", plural(args.groups.len() as u64, "group"));
+    let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
+    if groups.len() > 1
+        && let Err(failure) = check_deletable(&groups, admin).await
+    {
+        for group in groups.iter().filter(|_| output.json) {
+            output.line("", &json!({"group": group, "deleted": false}))?;
+        }
+        return Err(failure);
+    }
+    confirm(args.yes, &question, "nothing was deleted")?;
+    let mut failed = Vec::new();
+    for (group, outcome) in admin.delete_groups(&groups).await {
+        if output.json || outcome.is_ok() {
+            let result = json!({"group": group, "deleted": outcome.is_ok()});
+            output.line(&format!("deleted group `{group}`"), &result)?;
+        }
+        failed.extend(outcome.err().map(Failure::from));
+    }
+    Failure::of_all(failed)
+}
+
+/// Fails if one of `groups` is missing, has members, or is protected by ACLs. The cluster would refuse that one, and
+/// delete the others.
+async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), Failure> {
+    let refusal = |group: String, code| Refusal { subject: format!("group `{group}`"), code, message: None };
+    let obstacle = |(group, described): (String, Result<GroupDescription, Refusal>)| match described {
+        Ok(described) if described.members.is_empty() => None,
+        Ok(_) => Some(refusal(group, ErrorCode::NON_EMPTY_GROUP)),
+        // The message of the broker only repeats the name.
+        Err(refusal) => Some(Refusal { message: None, ..refusal }),
+    };
+    Failure::of_all(admin.describe_groups(groups).await?.into_iter().filter_map(obstacle).map(Failure::from))?;
+    let unauthorized = admin.unauthorized_groups(groups, Operation::Delete).await?.into_iter();
+    Failure::of_all(unauthorized.map(|group| refusal(group, ErrorCode::GROUP_AUTHORIZATION_FAILED).into()))
+}

@@ -1,0 +1,152 @@
+//! `ottla quota`: limits what clients use.
+
+use client::{Admin, QuotaOwner, Quotas};
+use serde_json::{Map, Value, json};
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::output::{Output, table};
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla quota set --user alice producer_byte_rate=10000000
+  ottla quota list
+  ottla quota remove --user alice producer_byte_rate";
+
+/// The name that stands for all clients without a quota of their own.
+const DEFAULT: &str = "*";
+
+/// Limit the bytes, the time and the changes that clients may use
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Command {
+    Set(Set),
+    List(List),
+    Remove(Remove),
+}
+
+/// The clients that have a quota.
+#[derive(Debug, clap::Args)]
+#[group(required = true, multiple = true)]
+struct Owner {
+    /// Clients that have logged in as this user; `*` stands for each user without a quota of its own
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
+    /// Clients with this client id; `*` stands for each id without a quota of its own
+    #[arg(long, value_name = "ID")]
+    client_id: Option<String>,
+    /// Clients from this IP address; `*` stands for each address without a quota of its own
+    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["user", "client_id"])]
+    ip: Option<String>,
+}
+
+/// Set quotas; clients that exceed one have to pause
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla quota set --user alice producer_byte_rate=10000000 consumer_byte_rate=20000000
+  ottla quota set --user '*' request_percentage=50             each user gets half of the time of a core
+  ottla quota set --client-id etl controller_mutation_rate=10  partitions that are created or deleted per second
+  ottla quota set --ip 10.0.0.7 connection_creation_rate=5     new connections per second")]
+pub struct Set {
+    #[command(flatten)]
+    owner: Owner,
+    /// Name of a quota and its limit
+    #[arg(value_name = "QUOTA=LIMIT", value_parser = limit, required = true)]
+    limits: Vec<(String, f64)>,
+}
+
+/// List the quotas of all clients
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla quota list
+  ottla quota list --json | jq -r .user")]
+pub struct List {}
+
+/// Remove the quotas of a user, a client id or an address
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla quota remove --user alice producer_byte_rate
+  ottla quota remove --ip '*' connection_creation_rate")]
+pub struct Remove {
+    #[command(flatten)]
+    owner: Owner,
+    /// Names of the quotas
+    #[arg(value_name = "QUOTA", required = true)]
+    names: Vec<String>,
+}
+
+/// Runs a subcommand of `ottla quota`.
+pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let admin = connect.client().await?.admin();
+    match command {
+        Command::Set(Set { owner, limits }) => {
+            let limits: Vec<_> = limits.iter().map(|(name, limit)| (name.as_str(), Some(*limit))).collect();
+            alter(&admin, owner, &limits, output).await
+        }
+        Command::Remove(Remove { owner, names }) => {
+            let limits: Vec<_> = names.iter().map(|name| (name.as_str(), None)).collect();
+            alter(&admin, owner, &limits, output).await
+        }
+        Command::List(List {}) => list(&admin.list_quotas().await?, output),
+    }
+}
+
+async fn alter(admin: &Admin, owner: Owner, limits: &[(&str, Option<f64>)], output: Output) -> Result<(), Failure> {
+    let owner = owner.into_quota_owner();
+    admin.alter_quotas(&owner, limits).await?;
+    for (name, limit) in limits {
+        let people = match limit {
+            Some(limit) => format!("{}: {name} is {limit}", describe(&owner)),
+            None => format!("{}: removed {name}", describe(&owner)),
+        };
+        output.line(&people, &json!({"clients": properties(&owner), "quota": name, "limit": limit}))?;
+    }
+    Ok(())
+}
+
+fn list(quotas: &[Quotas], output: Output) -> Result<(), Failure> {
+    let rows = quotas.iter().flat_map(|quotas| quotas.limits.iter().map(move |limit| (&quotas.owner, limit)));
+    if output.json {
+        for (owner, (name, limit)) in rows {
+            output.line("", &json!({"clients": properties(owner), "quota": name, "limit": limit}))?;
+        }
+        return Ok(());
+    }
+    let mut table = table(&["CLIENTS", "QUOTA", "LIMIT"], &[2]);
+    for (owner, (name, limit)) in rows {
+        table.add_row([describe(owner), name.clone(), limit.to_string()]);
+    }
+    Ok(output.table(&table)?)
+}
+
+impl Owner {
+    fn into_quota_owner(self) -> QuotaOwner {
+        let properties = [("user", self.user), ("client-id", self.client_id), ("ip", self.ip)];
+        let named = properties.into_iter().filter_map(|(kind, name)| Some((kind.to_owned(), name?)));
+        QuotaOwner { properties: named.map(|(kind, name)| (kind, Some(name).filter(|name| name != DEFAULT))).collect() }
+    }
+}
+
+/// Returns the clients in words, such as `user alice, each client-id`.
+fn describe(owner: &QuotaOwner) -> String {
+    let property = |(kind, name): &(String, Option<String>)| match name {
+        Some(name) => format!("{kind} {name}"),
+        None => format!("each {kind}"),
+    };
+    owner.properties.iter().map(property).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the clients for scripts: an object with the types of the properties and their values.
+fn properties(owner: &QuotaOwner) -> Value {
+    let property = |(kind, name): &(String, Option<String>)| (kind.clone(), json!(name.as_deref().unwrap_or(DEFAULT)));
+    Value::Object(owner.properties.iter().map(property).collect::<Map<_, _>>())
+}
+
+fn limit(text: &str) -> Result<(String, f64), String> {
+    let (name, limit) = text.split_once('=').ok_or("expected QUOTA=LIMIT, such as producer_byte_rate=1000000")?;
+    let limit = limit.parse().map_err(|_| format!("`{limit}` is no number"))?;
+    Ok((name.to_owned(), limit))
+}

@@ -1,0 +1,49 @@
+//! `ottla topic delete-records`: deletes the oldest records of a partition.
+
+use client::{Admin, DeleteBefore, Offset, PartitionIndex, TopicPartition};
+use serde_json::json;
+
+use crate::failure::Failure;
+use crate::input::confirmation::confirm;
+use crate::output::Output;
+
+/// Delete the oldest records of a partition permanently
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla topic delete-records orders --partition 0 --before 1000
+  ottla topic delete-records orders --partition 0 --before end --yes")]
+pub struct DeleteRecords {
+    /// Topic of the partition
+    name: String,
+    /// Number of the partition
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
+    partition: i32,
+    /// First offset to keep, or `end` to delete all present records
+    #[arg(long, value_name = "OFFSET", value_parser = before)]
+    before: DeleteBefore,
+    /// Delete without a question; there is none either if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+fn before(text: &str) -> Result<DeleteBefore, String> {
+    match text.parse::<i64>() {
+        Ok(offset @ 0..) => Ok(DeleteBefore::Offset(Offset(offset))),
+        _ if text == "end" => Ok(DeleteBefore::End),
+        _ => Err("expected an offset (0 or more) or `end`".to_owned()),
+    }
+}
+
+/// Deletes the records below the given offset, after a question to the user, and prints the first offset that is left.
+pub async fn run(args: &DeleteRecords, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let partition = TopicPartition { topic: args.name.clone(), partition: PartitionIndex(args.partition) };
+    let which = match args.before {
+        DeleteBefore::Offset(offset) => format!("all records below offset {offset}"),
+        DeleteBefore::End => "all records".to_owned(),
+    };
+    confirm(args.yes, &format!("delete {which} of {partition}?"), "nothing was deleted")?;
+    let start = admin.delete_records(&partition, args.before).await?;
+    let result = json!({"name": args.name, "partition": args.partition, "earliest": start.0});
+    Ok(output.line(&format!("the first offset of {partition} is now {start}"), &result)?)
+}

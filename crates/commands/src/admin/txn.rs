@@ -1,0 +1,229 @@
+//! `ottla txn`: lists, describes and aborts transactions, and finds those that hold back consumers.
+
+use std::collections::BTreeMap;
+
+use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
+use serde_json::json;
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::input::confirmation::confirm;
+use crate::output::formatting::{duration, time};
+use crate::output::{Output, table};
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla txn list
+  ottla txn list --topic orders                  open transactions in the partitions of a topic
+  ottla txn describe billing-1
+  ottla txn abort billing-1";
+
+/// Show and abort transactions of producers
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Command {
+    List(List),
+    Describe(Describe),
+    Abort(Abort),
+}
+
+/// List all transactional ids, or the open transactions of a topic
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla txn list
+  ottla txn list --topic orders
+  ottla txn list --topic orders --json | jq 'select(.transactional_id == null)'
+
+A consumer with isolation.level=read_committed waits at the first open transaction of a partition. An open transaction without a
+transactional id is hanging: its coordinator doesn't know it and will not end it.")]
+pub struct List {
+    /// Show the open transactions in the partitions of this topic, with the time of their last records
+    #[arg(long, value_name = "TOPIC")]
+    topic: Option<String>,
+}
+
+/// Show the last transaction of a transactional id
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla txn describe billing-1
+  ottla txn describe billing-1 --json")]
+pub struct Describe {
+    /// Transactional id to describe
+    transactional_id: String,
+}
+
+/// Abort the open transaction of a transactional id, or a hanging transaction in a partition
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla txn abort billing-1
+  ottla txn abort --topic orders --partition 0 --start-offset 1200     a hanging transaction
+
+The producer of the transactional id can't go on: it has to be started again. `ottla txn list --topic` shows hanging transactions.")]
+pub struct Abort {
+    /// Transactional id whose transaction is aborted
+    #[arg(required_unless_present = "topic", conflicts_with = "topic")]
+    transactional_id: Option<String>,
+    /// Topic with a hanging transaction
+    #[arg(long, value_name = "TOPIC", requires_all = ["partition", "start_offset"])]
+    topic: Option<String>,
+    /// Partition with the hanging transaction
+    #[arg(long, value_name = "NUMBER", requires = "topic")]
+    partition: Option<i32>,
+    /// Offset at which the hanging transaction begins
+    #[arg(long, value_name = "OFFSET", requires = "topic")]
+    start_offset: Option<i64>,
+    /// Abort without a question; there is none either if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Runs a subcommand of `ottla txn`.
+pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let admin = connect.client().await?.admin();
+    match command {
+        Command::List(List { topic: Some(topic) }) => list_open(&topic, &admin, output).await,
+        Command::List(List { topic: None }) => list(&admin, output).await,
+        Command::Describe(args) => describe(&args.transactional_id, &admin, output).await,
+        Command::Abort(args) => abort(args, &admin, output).await,
+    }
+}
+
+async fn list(admin: &Admin, output: Output) -> Result<(), Failure> {
+    let mut table = table(&["TRANSACTIONAL ID", "STATE", "PRODUCER", "COORDINATOR"], &[2, 3]);
+    for listing in admin.list_transactions().await? {
+        let TransactionListing { transactional_id, state, producer_id, coordinator, .. } = listing;
+        if output.json {
+            let line = json!({
+                "transactional_id": transactional_id,
+                "state": state,
+                "producer": producer_id,
+                "coordinator": coordinator.0,
+            });
+            output.line("", &line)?;
+        }
+        table.add_row([transactional_id, state, producer_id.to_string(), coordinator.to_string()]);
+    }
+    if output.json { Ok(()) } else { Ok(output.table(&table)?) }
+}
+
+/// Lists the open transactions of a topic, each with its transactional id if a coordinator knows it.
+async fn list_open(topic: &str, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let mut table = table(&["PARTITION", "START OFFSET", "LAST RECORD", "PRODUCER", "TRANSACTIONAL ID"], &[0, 1, 3]);
+    for (open, transactional_id) in open_transactions(topic, admin).await? {
+        let OpenTransaction { partition, start_offset, last_write, producer_id, .. } = open;
+        if output.json {
+            let line = json!({
+                "topic": partition.topic,
+                "partition": partition.partition.0,
+                "start_offset": start_offset.0,
+                "last_record": last_write.0,
+                "producer": producer_id,
+                "transactional_id": transactional_id,
+            });
+            output.line("", &line)?;
+        }
+        table.add_row([
+            partition.partition.to_string(),
+            start_offset.to_string(),
+            time(last_write),
+            producer_id.to_string(),
+            transactional_id.unwrap_or_else(|| "none: it is hanging".to_owned()),
+        ]);
+    }
+    if output.json { Ok(()) } else { Ok(output.table(&table)?) }
+}
+
+/// Returns the open transactions of a topic, each with its transactional id. Those without one are hanging.
+async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransaction, Option<String>)>, Failure> {
+    let topic = admin.describe_topics(&[topic]).await?.remove(0).1?;
+    let before = admin.open_transactions(&topic).await?;
+    let ids = admin.list_transactions().await?;
+    let ids: BTreeMap<i64, String> = ids.into_iter().map(|id| (id.producer_id, id.transactional_id)).collect();
+    let mut found = Vec::new();
+    for open in before {
+        let id = match ids.get(&open.producer_id) {
+            Some(id) if admin.describe_transaction(id).await?.partitions.contains(&open.partition) => Some(id.clone()),
+            _ => None,
+        };
+        found.push((open, id));
+    }
+    // The coordinator also forgets a transaction that has just ended. A hanging one is still open.
+    if found.iter().any(|(_, id)| id.is_none()) {
+        let after = admin.open_transactions(&topic).await?;
+        let is_same = |a: &OpenTransaction, b: &OpenTransaction| {
+            (&a.partition, a.producer_id, a.start_offset) == (&b.partition, b.producer_id, b.start_offset)
+        };
+        found.retain(|(open, id)| id.is_some() || after.iter().any(|after| is_same(open, after)));
+    }
+    Ok(found)
+}
+
+async fn describe(transactional_id: &str, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let described = admin.describe_transaction(transactional_id).await?;
+    let TransactionDescription {
+        state, coordinator, producer_id, producer_epoch, timeout, started, partitions, ..
+    } = described;
+    if output.json {
+        let partition =
+            |partition: &client::TopicPartition| json!({"topic": partition.topic, "partition": partition.partition.0});
+        let line = json!({
+            "transactional_id": transactional_id,
+            "state": state,
+            "coordinator": coordinator.0,
+            "producer": producer_id,
+            "epoch": producer_epoch,
+            "timeout_ms": u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
+            "started": started.map(|started| started.0),
+            "partitions": partitions.iter().map(partition).collect::<Vec<_>>(),
+        });
+        return Ok(output.line("", &line)?);
+    }
+    let mut table = table(&["TRANSACTIONAL ID", transactional_id], &[]);
+    table.add_row(["state".to_owned(), state]);
+    table.add_row(["started".to_owned(), started.map_or_else(|| "-".to_owned(), time)]);
+    table.add_row(["timeout".to_owned(), duration(timeout)]);
+    table.add_row(["producer".to_owned(), format!("{producer_id}, epoch {producer_epoch}")]);
+    table.add_row(["coordinator".to_owned(), format!("broker {coordinator}")]);
+    for partition in partitions {
+        table.add_row(["has records in".to_owned(), partition.to_string()]);
+    }
+    Ok(output.table(&table)?)
+}
+
+async fn abort(args: Abort, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let Abort { transactional_id, topic, partition, start_offset, yes } = args;
+    match (transactional_id, topic, partition, start_offset) {
+        (Some(id), ..) => {
+            confirm(yes, &format!("abort the transaction of `{id}` and stop its producer?"), "nothing was aborted")?;
+            // A new transactional id would be created otherwise.
+            admin.describe_transaction(&id).await?;
+            admin.abort_transaction(&id).await?;
+            let result = json!({"transactional_id": id, "aborted": true});
+            Ok(output.line(&format!("`{id}` has no open transaction any longer"), &result)?)
+        }
+        (None, Some(topic), Some(partition), Some(offset)) => {
+            let place = (PartitionIndex(partition), offset);
+            let is_it = |open: &OpenTransaction| (open.partition.partition, open.start_offset.0) == place;
+            let found = open_transactions(&topic, admin).await?.into_iter().find(|(open, _)| is_it(open));
+            match found {
+                None => Err(Failure::failed(format!(
+                    "no open transaction begins at offset {offset} of partition {partition} of topic `{topic}`"
+                ))),
+                Some((_, Some(id))) => Err(Failure::failed(format!(
+                    "the transaction isn't hanging, it belongs to `{id}`: run `ottla txn abort {id}`"
+                ))),
+                Some((open, None)) => {
+                    confirm(yes, &format!("abort the transaction in {}?", open.partition), "nothing was aborted")?;
+                    admin.abort_hanging_transaction(&open).await?;
+                    let result =
+                        json!({"topic": topic, "partition": partition, "start_offset": offset, "aborted": true});
+                    Ok(output.line(&format!("aborted the transaction in {}", open.partition), &result)?)
+                }
+            }
+        }
+        _ => unreachable!("the arguments require each other"),
+    }
+}

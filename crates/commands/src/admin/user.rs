@@ -1,0 +1,131 @@
+//! `ottla user`: adds, lists and removes the users who log in by SCRAM.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use client::{Admin, Mechanism, ScramHash, ScramUser};
+use serde_json::json;
+
+use crate::connection::options::Connect;
+use crate::connection::password;
+use crate::failure::{Failure, Kind};
+use crate::output::{Output, table};
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla user add alice < password.txt       also changes the password of alice
+  ottla user list
+  ottla user remove alice
+
+The first user comes with the cluster: `ottla serve --login --as NAME --password-file FILE`.";
+
+/// Add, list and remove the users who log in by SCRAM
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub enum Command {
+    Add(Add),
+    List(List),
+    Remove(Remove),
+}
+
+/// Add a user, or change the password of one
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla user add alice < password.txt
+  ottla user add alice --new-password-file password.txt --as admin --password-file admin.txt
+
+The user can log in by SCRAM-SHA-256 and by SCRAM-SHA-512. The brokers get and keep only hashes of the password.")]
+pub struct Add {
+    /// Name of the user
+    name: String,
+    /// File whose first line is the password of the new user; `-` is standard input
+    #[arg(long, value_name = "FILE", default_value = "-")]
+    new_password_file: PathBuf,
+}
+
+/// List the users, with the mechanisms by which they can log in
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla user list
+  ottla user list --json | jq -r .name")]
+pub struct List {}
+
+/// Remove users; connections on which they have logged in stay open
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla user remove alice
+  ottla user remove alice bob")]
+pub struct Remove {
+    /// Names of the users
+    #[arg(required = true)]
+    names: Vec<String>,
+}
+
+/// Runs a subcommand of `ottla user`.
+pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+    match command {
+        Command::Add(args) => add(&args, connect, output).await,
+        Command::List(List {}) => list(&connect.client().await?.admin(), output).await,
+        Command::Remove(args) => remove(&args, &connect.client().await?.admin(), output).await,
+    }
+}
+
+async fn add(args: &Add, connect: &Connect, output: Output) -> Result<(), Failure> {
+    if args.new_password_file == Path::new("-") && connect.login.reads_stdin() {
+        return Err(Failure::usage(
+            "only one password can come from standard input: name a file with --new-password-file",
+        ));
+    }
+    let password = password::read(&args.new_password_file)?;
+    let admin = connect.client().await?.admin();
+    admin.set_scram_password(&args.name, &ScramHash::ALL, &password).await?;
+    let mechanisms: Vec<&str> = ScramHash::ALL.iter().map(|hash| hash.mechanism_name()).collect();
+    let people = format!("user `{}` can log in by {}", args.name, mechanisms.join(" and "));
+    Ok(output.line(&people, &json!({"name": args.name, "mechanisms": mechanisms}))?)
+}
+
+async fn list(admin: &Admin, output: Output) -> Result<(), Failure> {
+    let users = admin.list_scram_users().await?;
+    if output.json {
+        for user in &users {
+            output.line("", &json!({"name": user.name, "mechanisms": mechanisms(user)}))?;
+        }
+        return Ok(());
+    }
+    let mut table = table(&["NAME", "MECHANISMS"], &[]);
+    for user in &users {
+        table.add_row([user.name.clone(), mechanisms(user).join(", ")]);
+    }
+    Ok(output.table(&table)?)
+}
+
+fn mechanisms(user: &ScramUser) -> Vec<&'static str> {
+    user.credentials.iter().map(|credential| credential.mechanism.name()).collect()
+}
+
+async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Failure> {
+    let users = admin.list_scram_users().await?;
+    let find = |name: &String| {
+        let user = users.iter().find(|user| user.name == *name);
+        user.ok_or_else(|| Failure::of(Kind::Existence, format!("there is no user `{name}`")))
+    };
+    // Either all users are removed or none.
+    let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, Failure>>()?;
+    let mut seen = HashSet::new();
+    named.retain(|user| seen.insert(&user.name));
+    for user in named {
+        let name = &user.name;
+        let hash = |mechanism| match mechanism {
+            Mechanism::Scram(hash) => Some(hash),
+            _ => None,
+        };
+        let hashes: Vec<ScramHash> =
+            user.credentials.iter().filter_map(|credential| hash(credential.mechanism)).collect();
+        admin.remove_scram_credentials(name, &hashes).await?;
+        output.line(&format!("removed user `{name}`"), &json!({"name": name, "removed": true}))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,97 @@
+//! The options with which commands log in at brokers, and nodes at each other.
+
+use std::path::PathBuf;
+
+use broker::NodeLogin;
+use client::{Mechanism, Sasl, ScramHash};
+
+use crate::connection::client_properties::ClientProperties;
+use crate::connection::password;
+use crate::failure::Failure;
+
+/// The variable with the password of `--as`.
+const PASSWORD: &str = "OTTLA_PASSWORD";
+
+/// The options for a login at the brokers.
+#[derive(Debug, Default, clap::Args)]
+#[command(next_help_heading = "Global options")]
+pub struct Login {
+    /// Log in as this user; its password is in --password-file or in the variable OTTLA_PASSWORD
+    #[arg(long = "as", id = "as", global = true, value_name = "USER", env = "OTTLA_USER")]
+    user: Option<String>,
+    /// File whose first line is the password of --as; `-` is standard input
+    #[arg(long, global = true, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// SASL mechanism for --as: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 [default: SCRAM-SHA-512]
+    #[arg(long, global = true, value_name = "NAME", value_parser = mechanism)]
+    mechanism: Option<Mechanism>,
+    /// Log in with the token in this file (OAUTHBEARER)
+    #[arg(long, global = true, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+}
+
+impl Login {
+    /// Returns the login of a command; `None` if it doesn't log in. Without options, the file of `--command-config` decides: `has_sasl`
+    /// says that its `security.protocol` has SASL.
+    pub fn sasl(&self, properties: &ClientProperties, has_sasl: bool) -> Result<Option<Sasl>, Failure> {
+        const DEFAULT: Mechanism = Mechanism::Scram(ScramHash::Sha512);
+        if let Some(file) = &self.token_file {
+            return match self.user.is_some() && self.password_file.is_some() {
+                true => Err(Failure::usage("--token-file and --password-file are two logins: choose one")),
+                false => Ok(Some(Sasl::token_file(file.clone()))),
+            };
+        }
+        if let Some(NodeLogin { user, password }) = self.with_password()? {
+            let from_file = || Mechanism::parse(properties.get("sasl.mechanism")?);
+            let mechanism = self.mechanism.or_else(from_file).unwrap_or(DEFAULT);
+            return Ok(Some(Sasl::with_password(mechanism, user, password)));
+        }
+        if !has_sasl {
+            return if self.mechanism.is_some() { Err(Failure::usage("--mechanism needs --as")) } else { Ok(None) };
+        }
+        let value = |key: &str| match (key, self.mechanism) {
+            ("sasl.mechanism", Some(mechanism)) => Some(mechanism.name().to_owned()),
+            _ => properties.get(key).map(str::to_owned),
+        };
+        let read = Sasl::read(value, DEFAULT);
+        read.map(Some).map_err(|error| Failure::usage(format!("{}: {error}", properties.file())))
+    }
+
+    /// Returns the login with which a node logs in at others; `None` without one.
+    pub fn of_node(&self) -> Result<Option<NodeLogin>, Failure> {
+        if self.mechanism.is_some() || self.token_file.is_some() {
+            return Err(Failure::usage(
+                "a node logs in by a password: set its mechanism with --set sasl.mechanism.inter.broker.protocol=NAME",
+            ));
+        }
+        self.with_password()
+    }
+
+    /// Returns whether the password comes from standard input.
+    pub fn reads_stdin(&self) -> bool {
+        self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")
+    }
+
+    fn with_password(&self) -> Result<Option<NodeLogin>, Failure> {
+        let Some(user) = self.user.clone() else {
+            return match self.password_file {
+                Some(_) => Err(Failure::usage("--password-file needs --as")),
+                None => Ok(None),
+            };
+        };
+        let password = match &self.password_file {
+            Some(file) => Some(password::read(file)?),
+            None => password::from_variable(PASSWORD)?,
+        };
+        let missing =
+            || Failure::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"));
+        Ok(Some(NodeLogin { user, password: password.ok_or_else(missing)? }))
+    }
+}
+
+fn mechanism(text: &str) -> Result<Mechanism, String> {
+    let found = Mechanism::parse(&text.to_ascii_uppercase()).filter(|found| *found != Mechanism::OauthBearer);
+    found.ok_or_else(|| {
+        "possible are PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512; --token-file is for OAUTHBEARER".to_owned()
+    })
+}

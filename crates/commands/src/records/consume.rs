@@ -1,0 +1,84 @@
+//! `ottla consume`: prints records, one line each.
+
+mod args;
+mod format;
+mod group;
+
+use std::io::{self, BufWriter, Write};
+
+use client::{
+    Admin, ConsumerConfig, Isolation, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Reset, Start,
+    TopicPartition,
+};
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::output::Output;
+pub use args::Args;
+use args::ReadFrom;
+
+/// Prints records of the topics until the end of the partitions, the largest number of records, or Ctrl-C.
+pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let formatter = args.formatter(output);
+    let mut partitions: Vec<PartitionIndex> = args.partition.iter().copied().map(PartitionIndex).collect();
+    partitions.sort_unstable();
+    partitions.dedup();
+    if let Some(name) = &args.group {
+        return group::run(&args, name, &formatter, connect).await;
+    }
+    let isolation = if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+    let config = ConsumerConfig { until_end: !args.follow, reset: Reset::Fail, isolation, ..ConsumerConfig::default() };
+    let client = connect.client().await?;
+    let mut consumer = client.consumer(config);
+    let partitions = (!partitions.is_empty()).then_some(&*partitions);
+    for topic in &args.topics {
+        match args.from {
+            ReadFrom::At(start) => consumer.assign(topic, partitions, start).await?,
+            ReadFrom::Last(count) => {
+                for (partition, start) in last_records(&client.admin(), topic, partitions, count, isolation).await? {
+                    consumer.assign(topic, Some(&[partition]), Start::Offset(start)).await?;
+                }
+            }
+        }
+    }
+    let mut out = BufWriter::with_capacity(256 << 10, io::stdout().lock());
+    for _ in 0..args.max.unwrap_or(u64::MAX) {
+        let record = match consumer.next_now() {
+            Some(record) => Some(record),
+            None => {
+                // No record is waiting, so this is the time to show the earlier ones.
+                out.flush()?;
+                consumer.next().await?
+            }
+        };
+        let Some(record) = record else { break };
+        formatter.write(&mut out, &record)?;
+    }
+    Ok(out.flush()?)
+}
+
+/// Returns for each partition the offset at which `--from -N` starts: `count` before the end, or the first offset if that is
+/// higher.
+async fn last_records(
+    admin: &Admin,
+    topic: &str,
+    partitions: Option<&[PartitionIndex]>,
+    count: i64,
+    isolation: Isolation,
+) -> Result<Vec<(PartitionIndex, Offset)>, Failure> {
+    let mut all = Vec::new();
+    for (_, described) in admin.describe_topics(&[topic]).await? {
+        all.extend(described?.partitions.iter().map(|partition| partition.index));
+    }
+    let named = |&partition: &PartitionIndex| TopicPartition { topic: topic.to_owned(), partition };
+    let chosen: Vec<TopicPartition> = partitions.unwrap_or(&all).iter().map(named).collect();
+    let specs = |spec| chosen.iter().map(|partition| (partition.clone(), spec)).collect::<Vec<_>>();
+    let ends = admin.list_offsets_as(&specs(OffsetSpec::Latest), isolation).await?;
+    let starts = admin.list_offsets(&specs(OffsetSpec::Earliest)).await?;
+    let begin = |((partition, end), (_, start)): ((TopicPartition, Result<OffsetFound, Refusal>), (_, _))| {
+        let start: Result<OffsetFound, Refusal> = start;
+        let (end, start) = (end?.offset.unwrap_or_default(), start?.offset.unwrap_or_default());
+        Ok((partition.partition, Offset(end.0.saturating_sub(count)).max(start)))
+    };
+    ends.into_iter().zip(starts).map(begin).collect()
+}

@@ -1,0 +1,148 @@
+//! The arguments of `ottla consume`.
+
+use std::io::{self, IsTerminal};
+
+use client::{Offset, Start, Timestamp};
+
+use super::format::{Format, Formatter};
+use crate::input::datetime;
+use crate::output::Output;
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla consume greetings                                all present records
+  ottla consume greetings --follow                       also later records, until Ctrl-C
+  ottla consume greetings --from end -f --format full
+  ottla consume greetings --partition 0 --from 1000 --max 10
+  ottla consume greetings --from -10                     the last 10 records of each partition
+  ottla consume greetings --from 2026-11-21T14:00        records since a time in UTC
+  ottla consume greetings --json | jq .value
+  ottla consume greetings --group readers                records that the group has not read yet
+  ottla consume greetings orders --group readers -f --protocol consumer --instance-id reader-1";
+
+/// Consume records and print one line for each
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Args {
+    /// Topics to read
+    #[arg(required = true, value_name = "TOPIC")]
+    pub topics: Vec<String>,
+    /// Read as a member of this group, which shares the partitions, and commit the offsets of printed records
+    #[arg(short, long, value_name = "GROUP")]
+    pub group: Option<String>,
+    /// Protocol by which the group distributes the partitions
+    #[arg(long, value_enum, default_value_t = Protocol::Classic, requires = "group")]
+    pub protocol: Protocol,
+    /// Fixed name of this member, which gets its partitions back after a restart
+    #[arg(long, value_name = "NAME", requires = "group")]
+    pub instance_id: Option<String>,
+    /// Read only this partition; can be repeated
+    #[arg(short, long, value_name = "N", conflicts_with = "group")]
+    pub partition: Vec<i32>,
+    /// First record to read: beginning, end, an OFFSET, -N for the last N records of each partition, a TIME such as
+    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), or @MS since 1970. A group begins at its committed offsets, if it has
+    /// any
+    #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
+    pub from: ReadFrom,
+    /// Wait for more records at the end of the partitions
+    #[arg(short, long)]
+    pub follow: bool,
+    /// Skip records of aborted transactions, and wait for open transactions to end
+    #[arg(long)]
+    pub read_committed: bool,
+    /// Stop after N records
+    #[arg(short = 'n', long, value_name = "N")]
+    pub max: Option<u64>,
+    /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins with the
+    /// topic if there are several
+    #[arg(long, value_enum, default_value_t = Format::Value, conflicts_with = "keys")]
+    pub format: Format,
+    /// Print key and value; short for --format key-value
+    #[arg(short = 'K', long)]
+    pub keys: bool,
+    /// Text between key and value
+    #[arg(long, value_name = "TEXT", default_value = ":")]
+    pub key_separator: String,
+    /// Text that stands for null, except in JSON
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    pub null_marker: String,
+}
+
+/// The protocol by which a group distributes its partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Protocol {
+    /// One of the members distributes the partitions
+    Classic,
+    /// The broker distributes the partitions (KIP-848)
+    Consumer,
+}
+
+/// The first record that a consumer reads in each partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReadFrom {
+    /// A start that holds for all partitions: an offset, a time, the beginning or the end.
+    At(Start),
+    /// A start that lies this number of offsets before the end of each partition.
+    Last(i64),
+}
+
+/// Parses the value of the option `--from`: an offset, a time, `beginning`, `end`, or a number of last records.
+fn read_from(text: &str) -> Result<ReadFrom, String> {
+    let offset = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
+    let at = match text {
+        "beginning" => Some(Start::Beginning),
+        "end" => Some(Start::End),
+        text => offset(text).map(|number| Start::Offset(Offset(number))),
+    };
+    let last = || text.strip_prefix('-').and_then(offset).map(ReadFrom::Last);
+    let time = || match text.strip_prefix('@') {
+        Some(ms) => offset(ms),
+        None => datetime::parse(text).ok(),
+    };
+    let found =
+        last().or(at.map(ReadFrom::At)).or_else(|| time().map(|ms| ReadFrom::At(Start::Timestamp(Timestamp(ms)))));
+    found.ok_or_else(|| {
+        "expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00, or @ and milliseconds since 1970"
+            .to_owned()
+    })
+}
+
+impl Args {
+    /// Returns the writer of records in the format that the options select.
+    pub fn formatter(&self, output: Output) -> Formatter {
+        let format = match (output.json, self.keys) {
+            (true, _) => Format::Json,
+            (_, true) => Format::KeyValue,
+            _ => self.format,
+        };
+        Formatter {
+            format,
+            with_topic: self.topics.len() > 1,
+            key_separator: self.key_separator.clone().into_bytes(),
+            null: self.null_marker.clone().into_bytes(),
+            is_terminal: io::stdout().is_terminal(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_forms_of_from_are_read() {
+        let at = |start| Ok(ReadFrom::At(start));
+        assert_eq!(read_from("beginning"), at(Start::Beginning));
+        assert_eq!(read_from("end"), at(Start::End));
+        assert_eq!(read_from("17"), at(Start::Offset(Offset(17))));
+        assert_eq!(read_from("-10"), Ok(ReadFrom::Last(10)));
+        assert_eq!(read_from("-0"), Ok(ReadFrom::Last(0)));
+        let time = at(Start::Timestamp(Timestamp(1_700_000_000_000)));
+        for text in ["@1700000000000", "2023-11-14T22:13:20Z", "2023-11-14 23:13:20+01:00", "2023-11-14T22:13:20"] {
+            assert_eq!(read_from(text), time, "{text}");
+        }
+        for wrong in ["", "-", "--10", "@", "@-1", "first", "1.5", "14.11.2023"] {
+            assert!(read_from(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The formats in which `ottla consume` prints records.
+
+use std::io::{self, Write};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use client::ConsumerRecord;
+
+use crate::output::escape::{Keep, escaped};
+use crate::output::formatting::time;
+
+/// The format of the line that is printed for each record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Format {
+    /// Only the value
+    Value,
+    /// The key and the value
+    KeyValue,
+    /// All fields, for people, with control characters escaped
+    Full,
+    /// All fields as JSON, for scripts
+    Json,
+}
+
+/// A writer that prints records in one format.
+pub struct Formatter {
+    /// The format of the line that is printed for each record.
+    pub format: Format,
+    /// `true` if lines of [`Format::Full`] begin with the topic, because several topics are read.
+    pub with_topic: bool,
+    /// The text that is printed between a record's key and value.
+    pub key_separator: Vec<u8>,
+    /// The text that is printed for a key or value that is null.
+    pub null: Vec<u8>,
+    /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in [`Format::Full`].
+    pub is_terminal: bool,
+}
+
+impl Formatter {
+    /// Writes the line for a record, with its line end.
+    pub fn write(&self, out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
+        match self.format {
+            Format::Value => self.write_field(out, record.value.as_deref())?,
+            Format::KeyValue => {
+                self.write_field(out, record.key.as_deref())?;
+                out.write_all(&self.key_separator)?;
+                self.write_field(out, record.value.as_deref())?;
+            }
+            Format::Full => self.write_full(out, record)?,
+            Format::Json => write_json(out, record)?,
+        }
+        out.write_all(b"\n")
+    }
+
+    fn write_field(&self, out: &mut impl Write, bytes: Option<&[u8]>) -> io::Result<()> {
+        match bytes {
+            None => out.write_all(&self.null),
+            Some(bytes) if self.format == Format::Full => out.write_all(escaped(bytes, Keep::Nothing).as_bytes()),
+            Some(bytes) if self.is_terminal => out.write_all(escaped(bytes, Keep::Layout).as_bytes()),
+            Some(bytes) => out.write_all(bytes),
+        }
+    }
+
+    fn write_full(&self, out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
+        if self.with_topic {
+            write!(out, "{}\t", record.topic)?;
+        }
+        write!(out, "{}\t{}\t{}\t", record.partition, record.offset, time(record.timestamp))?;
+        self.write_field(out, record.key.as_deref())?;
+        out.write_all(b"\t")?;
+        self.write_field(out, record.value.as_deref())?;
+        for (index, (key, value)) in record.headers.iter().enumerate() {
+            out.write_all(if index == 0 { b"\t" } else { b"," })?;
+            self.write_field(out, Some(key))?;
+            out.write_all(b"=")?;
+            self.write_field(out, value.as_deref())?;
+        }
+        Ok(())
+    }
+}
+
+/// Writes a record as JSON. Bytes that aren't UTF-8 are written in base64, in a field whose name ends with `_base64`.
+///
+/// Builds no JSON value first, because a consumer prints up to a million records per second.
+fn write_json(out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
+    out.write_all(b"{\"topic\":")?;
+    serde_json::to_writer(&mut *out, &*record.topic)?;
+    let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
+    write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
+    write_bytes(out, "key", record.key.as_deref())?;
+    out.write_all(b",")?;
+    write_bytes(out, "value", record.value.as_deref())?;
+    out.write_all(b",\"headers\":[")?;
+    for (index, (key, value)) in record.headers.iter().enumerate() {
+        out.write_all(if index == 0 { b"{" } else { b",{" })?;
+        write_bytes(out, "key", Some(key))?;
+        out.write_all(b",")?;
+        write_bytes(out, "value", value.as_deref())?;
+        out.write_all(b"}")?;
+    }
+    out.write_all(b"]}")
+}
+
+/// Writes `bytes` as the JSON field `name`: as text, or as base64 in `name_base64` if they aren't UTF-8.
+fn write_bytes(out: &mut impl Write, name: &str, bytes: Option<&[u8]>) -> io::Result<()> {
+    match bytes.map(|bytes| std::str::from_utf8(bytes).map_err(|_| bytes)) {
+        None => write!(out, "\"{name}\":null"),
+        Some(Ok(text)) => {
+            write!(out, "\"{name}\":")?;
+            Ok(serde_json::to_writer(out, text)?)
+        }
+        Some(Err(bytes)) => write!(out, "\"{name}_base64\":\"{}\"", STANDARD.encode(bytes)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,244 @@
+//! `ottla consume --group`: reads as a member of a group, and commits the offsets of printed records.
+
+use std::collections::HashMap;
+use std::io::{self, Write};
+use std::time::Duration;
+
+use client::{
+    Admin, Assignor, Client, ConsumerConfig, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol, Isolation, Offset,
+    OffsetSpec, Reset, Start, TopicPartition,
+};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, timeout_at};
+
+use super::args::{Args, Protocol, ReadFrom};
+use super::format::Formatter;
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::input::signals::Signals;
+
+/// The time between two commits of the offsets of printed records.
+const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of bytes of formatted records that are collected before they are written to stdout.
+const BUFFER_BYTES: usize = 256 << 10;
+/// The longest time that the command waits at its end for the member to commit its last offsets and leave the group.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Prints records as a member of the group `name` until the end that the partitions had when they were assigned, the largest
+/// number of records, or Ctrl-C.
+pub async fn run(args: &Args, name: &str, formatter: &Formatter, connect: &Connect) -> Result<(), Failure> {
+    let client = connect.client().await?;
+    let mut consumer = client.group_consumer(config(args, name)?);
+    let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
+    require_topics(&client, &topics).await?;
+    // A signal after the join must not end the process before the member has left the group.
+    let mut signals = Signals::listen()?;
+    consumer.subscribe(&topics);
+    let mut reader = Reader {
+        out: Out::start(),
+        left: args.max.unwrap_or(u64::MAX),
+        ends: (!args.follow).then(HashMap::new),
+        admin: client.admin(),
+        isolation: isolation(args),
+        committed: Instant::now(),
+        formatter,
+    };
+    let read = reader.read(&mut consumer, &mut signals).await;
+    let flushed = match read {
+        Ok(()) => reader.out.flush(&mut signals).await,
+        failed => failed,
+    };
+    let finished = match flushed {
+        // Offsets of records that weren't printed are not committed.
+        Ok(()) => consumer.commit().await.or_else(ignore_not_member).map_err(Failure::from),
+        failed => failed,
+    };
+    // The member leaves even after an error, so that its partitions go to others at once.
+    let closed = consumer.close(CLOSE_TIMEOUT).await;
+    finished.and(closed.map_err(Failure::from))
+}
+
+/// Standard output, written by a separate thread, so that the member's heartbeats continue while the reader of the output is
+/// slow.
+struct Out {
+    /// The formatted lines that are not handed to the writing thread yet.
+    formatted: Vec<u8>,
+    writer: mpsc::Sender<WriteRequest>,
+}
+
+/// The lines to write to stdout, and the channel that returns their buffer empty, or the error.
+type WriteRequest = (Vec<u8>, oneshot::Sender<io::Result<Vec<u8>>>);
+
+impl Out {
+    fn start() -> Out {
+        let (writer, mut written) = mpsc::channel::<WriteRequest>(1);
+        std::thread::spawn(move || {
+            let mut out = io::stdout().lock();
+            while let Some((mut formatted, done)) = written.blocking_recv() {
+                let outcome = out.write_all(&formatted).and_then(|()| out.flush());
+                formatted.clear();
+                // After a signal the receiver is gone.
+                let _ = done.send(outcome.map(|()| formatted));
+            }
+        });
+        Out { formatted: Vec::with_capacity(BUFFER_BYTES), writer }
+    }
+
+    /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which lines were
+    /// written.
+    async fn flush(&mut self, signals: &mut Signals) -> Result<(), Failure> {
+        if self.formatted.is_empty() {
+            return Ok(());
+        }
+        let (done, written) = oneshot::channel();
+        let gone = || Failure::failed("cannot write to standard output");
+        self.writer.send((std::mem::take(&mut self.formatted), done)).await.map_err(|_| gone())?;
+        tokio::select! {
+            outcome = written => self.formatted = outcome.map_err(|_| gone())??,
+            () = signals.next() => return Err(Failure::failed("interrupted while standard output was blocked")),
+        }
+        Ok(())
+    }
+}
+
+/// Returns `Ok` if a commit failed only because the member no longer has one of the partitions, so that it need not commit the
+/// offset of that partition.
+fn ignore_not_member(error: client::GroupError) -> Result<(), client::GroupError> {
+    if matches!(error, client::GroupError::NotOwned { .. }) { Ok(()) } else { Err(error) }
+}
+
+/// Fails if a topic doesn't exist. A group could wait for it, but a user has probably mistyped its name.
+async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), Failure> {
+    for (_, topic) in client.admin().describe_topics(topics).await? {
+        topic?;
+    }
+    Ok(())
+}
+
+fn isolation(args: &Args) -> Isolation {
+    if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
+}
+
+fn config(args: &Args, name: &str) -> Result<GroupConfig, Failure> {
+    let reset = match args.from {
+        ReadFrom::At(Start::Beginning) => Reset::Earliest,
+        ReadFrom::At(Start::End) => Reset::Latest,
+        _ => {
+            return Err(Failure::usage(
+                "with --group, --from is `beginning` or `end`; `ottla group reset` changes the offsets of the group",
+            ));
+        }
+    };
+    Ok(GroupConfig {
+        protocol: match args.protocol {
+            Protocol::Classic => GroupProtocol::Classic,
+            Protocol::Consumer => GroupProtocol::Consumer,
+        },
+        instance_id: args.instance_id.clone(),
+        assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
+        // Offsets are committed after the records are printed, not when they are read.
+        auto_commit: None,
+        consumer: ConsumerConfig { reset, isolation: isolation(args), ..ConsumerConfig::default() },
+        ..GroupConfig::new(name)
+    })
+}
+
+/// The state of `ottla consume --group` while it reads.
+struct Reader<'a> {
+    out: Out,
+    /// The number of records that may still be printed, which `--max` limits.
+    left: u64,
+    /// The offset at which to stop in each assigned partition; `None` with `--follow`.
+    ends: Option<HashMap<TopicPartition, Offset>>,
+    admin: Admin,
+    isolation: Isolation,
+    /// The time of the last commit of offsets.
+    committed: Instant,
+    formatter: &'a Formatter,
+}
+
+impl Reader<'_> {
+    /// Prints records until the end of the partitions, the largest number of records, or a signal.
+    async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut Signals) -> Result<(), Failure> {
+        while self.left > 0 {
+            if let Some(record) = consumer.next_now() {
+                self.formatter.write(&mut self.out.formatted, &record)?;
+                self.left -= 1;
+                if self.out.formatted.len() >= BUFFER_BYTES {
+                    self.out.flush(signals).await?;
+                }
+                continue;
+            }
+            if self.is_at_end(consumer) {
+                break;
+            }
+            // No record is waiting, so this is the time to show the earlier ones.
+            self.out.flush(signals).await?;
+            if self.committed.elapsed() >= COMMIT_INTERVAL {
+                self.committed = Instant::now();
+                consumer.commit_async();
+            }
+            let wake = Instant::now() + COMMIT_INTERVAL;
+            let event = tokio::select! {
+                () = signals.next() => return Ok(()),
+                event = timeout_at(wake, consumer.next()) => event,
+            };
+            if let Ok(event) = event {
+                self.handle(event?, consumer, signals).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Prints a record, looks up the ends of new partitions, or commits the offsets of partitions that the member gives up.
+    async fn handle(
+        &mut self,
+        event: GroupEvent,
+        consumer: &mut GroupConsumer,
+        signals: &mut Signals,
+    ) -> Result<(), Failure> {
+        match event {
+            GroupEvent::Record(record) => {
+                self.formatter.write(&mut self.out.formatted, &record)?;
+                self.left -= 1;
+            }
+            GroupEvent::Assigned(partitions) => {
+                if let Some(ends) = &mut self.ends {
+                    let specs: Vec<_> =
+                        partitions.into_iter().map(|partition| (partition, OffsetSpec::Latest)).collect();
+                    for (partition, found) in self.admin.list_offsets_as(&specs, self.isolation).await? {
+                        ends.insert(partition, found?.offset.unwrap_or_default());
+                    }
+                }
+            }
+            GroupEvent::Revoked(partitions) => {
+                self.out.flush(signals).await?;
+                if let Err(error) = consumer.commit().await.or_else(ignore_not_member) {
+                    tracing::warn!(%error, "cannot commit offsets: the next reader of these partitions gets some records again");
+                }
+                self.forget(&partitions);
+            }
+            GroupEvent::Lost(partitions) => self.forget(&partitions),
+        }
+        Ok(())
+    }
+
+    /// Drops the stored end offsets of partitions that the member no longer has.
+    fn forget(&mut self, partitions: &[TopicPartition]) {
+        if let Some(ends) = &mut self.ends {
+            partitions.iter().for_each(|partition| {
+                ends.remove(partition);
+            });
+        }
+    }
+
+    /// Returns whether all records are printed that the partitions had when they were assigned. Returns `false` without
+    /// partitions, for which the member waits.
+    fn is_at_end(&self, consumer: &GroupConsumer) -> bool {
+        let Some(ends) = &self.ends else { return false };
+        let is_read = |(partition, end): (&TopicPartition, &Offset)| {
+            consumer.position(partition).is_some_and(|position| position >= *end)
+        };
+        !ends.is_empty() && ends.iter().all(is_read)
+    }
+}

@@ -1,0 +1,190 @@
+//! `ottla produce`: produces a record for each line of stdin or a file.
+
+mod args;
+mod delivery_counts;
+mod input_lines;
+mod progress;
+
+use std::io::{self, Write};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
+use serde_json::json;
+use tokio::sync::{Notify, mpsc};
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::input::signals::{Caught, Signals};
+use crate::output::Output;
+use crate::output::formatting::{plural, size};
+pub use args::Args;
+use delivery_counts::{Line, Tally};
+use input_lines::Input;
+use progress::Progress;
+
+/// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
+const UNDELIVERED_MAX: usize = 1 << 17;
+/// The longest wait for acknowledgements after Ctrl-C or SIGTERM.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// Produces a record for each line until the input ends, a signal arrives, or a line can't be delivered.
+pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let input = Input::open(args.file.as_deref(), args.raw_lines)?;
+    let client = connect.client().await?;
+    let timeout = Duration::from_secs(args.delivery_timeout);
+    let producer = client.producer(ProducerConfig {
+        acks: args.acks,
+        compression: args.compression,
+        partitioner: args.partitioner.clone(),
+        idempotence: args.idempotent,
+        batch_bytes: args.batch_bytes,
+        linger: Duration::from_millis(args.linger),
+        delivery_timeout: timeout,
+        max_block: timeout,
+        ..ProducerConfig::default()
+    });
+    check_partition(&args, &client.admin()).await?;
+    // Before this line, a signal ends the process, and no line was sent.
+    let mut signals = Signals::listen()?;
+    let progress = Progress::start(input.len(), output.json);
+    let (sent, received) = mpsc::channel(UNDELIVERED_MAX);
+    let stop = Arc::new(Notify::new());
+    let stop_at_failure = (!args.keep_going).then(|| stop.clone());
+    let tally = Tally::new(&args, client.admin(), progress.clone(), stop_at_failure);
+    let counting = tokio::spawn(tally.count(received));
+    let sending = Sending { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
+    let (signal, read) = tokio::select! {
+        biased;
+        signal = signals.caught() => (Some(signal), Ok(())),
+        () = stop.notified() => (None, Ok(())),
+        read = sending.all(input) => (None, read),
+    };
+    let signal = finish(&producer, &mut signals, signal).await;
+    let tally = counting.await.map_err(Failure::failed)?;
+    progress.end();
+    print_totals(&tally, &progress, signal, output)?;
+    match read {
+        // The reason why reading stopped comes first. The user also needs to know where to continue.
+        Err(failure) if tally.has_lines() => {
+            Err(Failure::of(failure.kind(), format!("{failure}; {}", tally.summary(true))))
+        }
+        Err(failure) => Err(failure),
+        Ok(()) => tally.verdict(signal),
+    }
+}
+
+/// Waits for the acknowledgements of all lines, after a signal for at most [`GRACE`]. Returns the signal, if one has arrived.
+async fn finish(producer: &Producer, signals: &mut Signals, signal: Option<Caught>) -> Option<Caught> {
+    let signal = match signal {
+        Some(signal) => Some(signal),
+        None => tokio::select! {
+            // The tally reports the failures.
+            _ = producer.flush() => None,
+            signal = signals.caught() => Some(signal),
+        },
+    };
+    if signal.is_some() {
+        let _ = producer.close(GRACE).await;
+    }
+    signal
+}
+
+/// Refuses the partition of `--partition` if the topic doesn't have it, because the producer would wait until it is added.
+async fn check_partition(args: &Args, admin: &Admin) -> Result<(), Failure> {
+    let Some(partition) = args.partition.map(PartitionIndex) else { return Ok(()) };
+    for (name, topic) in admin.describe_topics(&[&args.topic]).await? {
+        // The first record may create a missing topic.
+        if let Ok(topic) = topic
+            && topic.partition(partition).is_none()
+        {
+            let count = topic.partitions.len();
+            return Err(SendError::NoSuchPartition { topic: name, partition, count }.into());
+        }
+    }
+    Ok(())
+}
+
+/// Prints the number of stored records. After a failure or a signal, only `--json` still prints it, because the error message has
+/// it for people.
+fn print_totals(tally: &Tally, progress: &Progress, signal: Option<Caught>, output: Output) -> Result<(), Failure> {
+    let seconds = progress.seconds();
+    if output.json {
+        let (records, bytes, failed) = (tally.stored, tally.stored_bytes, tally.failed);
+        output.line("", &json!({"records": records, "bytes": bytes, "seconds": seconds, "failed": failed}))?;
+    } else if signal.is_none() && tally.failed == 0 {
+        let (records, bytes) = (plural(tally.stored, "record"), size(tally.stored_bytes));
+        // A closed stderr must not fail the command.
+        let _ = writeln!(io::stderr(), "{records}, {bytes} in {seconds:.2} s");
+    }
+    Ok(())
+}
+
+/// The state of the task that reads the input of `ottla produce` and gives each line to the producer.
+struct Sending<'a> {
+    args: &'a Args,
+    producer: &'a Producer,
+    progress: &'a Progress,
+    sent: mpsc::Sender<Line>,
+    /// The number of bytes of the input that were read, which the progress bar shows.
+    read: u64,
+    /// The number of lines that were read, which is also the number of the latest line in error messages.
+    lines: u64,
+}
+
+impl Sending<'_> {
+    /// Sends all lines of the input. Can be cancelled at any time, because the tally has every line that was sent.
+    async fn all(mut self, mut input: Input) -> Result<(), Failure> {
+        let headers: Vec<Header<'_>> = self
+            .args
+            .header
+            .iter()
+            .map(|(key, value)| Header { key: key.as_bytes(), value: Some(value.as_bytes()) })
+            .collect();
+        while let Some(chunk) = input.next().await? {
+            for line in input.lines_of(&chunk) {
+                if !self.send(line, &headers).await? && !self.args.keep_going {
+                    return Ok(());
+                }
+            }
+            self.read += chunk.len() as u64;
+            self.progress.show(self.read, self.lines);
+            // Lets the other tasks notice signals and failures, even if input is always available.
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// Gives a line to the producer. Returns `false` if it is known already that the line can't be delivered.
+    async fn send(&mut self, line: &[u8], headers: &[Header<'_>]) -> Result<bool, Failure> {
+        // Such a line can't be a record, and editors leave one at the end of a file.
+        if line.is_empty() && self.args.has_keys() {
+            self.lines += 1;
+            return Ok(true);
+        }
+        // The tally receives lines as long as this task sends them.
+        let slot = self.sent.reserve().await.map_err(Failure::failed)?;
+        let delivery = match self.args.split(line) {
+            Some((key, value)) => {
+                let partition = self.args.partition.map(PartitionIndex);
+                let record = ProducerRecord { partition, key, value, headers, ..ProducerRecord::to(&self.args.topic) };
+                match self.producer.send(record).await {
+                    // The topic isn't available, so no other line can be sent either.
+                    Err(error @ SendError::Request(_)) => return Err(error.into()),
+                    sent => sent.map_err(Failure::from),
+                }
+            }
+            None => Err(self.no_separator()),
+        };
+        self.lines += 1;
+        let is_sent = delivery.is_ok();
+        slot.send(Line { number: self.lines, len: line.len(), delivery });
+        Ok(is_sent)
+    }
+
+    fn no_separator(&self) -> Failure {
+        let separator = self.args.key_separator.as_deref().unwrap_or(":");
+        let hint = if separator == r"\t" { r"; in a shell, $'\t' is a tab" } else { "" };
+        Failure::failed(format!("no `{separator}` between key and value{hint}"))
+    }
+}

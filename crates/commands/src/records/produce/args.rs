@@ -1,0 +1,119 @@
+//! The arguments of `ottla produce`, and the division of a line into key and value.
+
+#[cfg(test)]
+mod tests;
+
+use std::path::PathBuf;
+
+use client::{Acks, Compression, Partitioner};
+
+use crate::input::key_value::key_value;
+
+const EXAMPLES: &str = "\
+Examples:
+  printf 'hello\\nworld\\n' | ottla produce greetings
+  ottla produce orders orders.txt -K                     lines are key:value
+  ottla produce orders orders.tsv --key-separator $'\\t' --compression zstd
+  ottla produce orders --header source=import < orders.txt
+  ottla produce orders orders.txt --keep-going 2> refused.txt
+
+The command ends with an error at the first line that cannot be delivered, and with
+exit code 130 after Ctrl-C. In both cases it reports which lines are stored.";
+
+/// Produce one record for each line of a file or of stdin
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Args {
+    /// Topic for the records
+    pub topic: String,
+    /// File with the lines [default: stdin]
+    pub file: Option<PathBuf>,
+    /// Split each line into KEY:VALUE, and skip empty lines
+    #[arg(short = 'K', long)]
+    pub keys: bool,
+    /// Text between key and value; implies -K [default: `:`]
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub key_separator: Option<String>,
+    /// Partition for all records [default: chosen by --partitioner]
+    #[arg(short, long, value_name = "N")]
+    pub partition: Option<i32>,
+    /// Compression of batches: none, gzip, snappy, lz4, zstd
+    #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]
+    pub compression: Compression,
+    /// Replicas that must have a record before it counts as stored: all, 1 (the leader) or 0 (no acknowledgement)
+    #[arg(short, long, value_name = "ACKS", default_value = "all", value_parser = acks)]
+    pub acks: Acks,
+    /// Choice of partitions: adaptive or sticky (both by key if a record has one), or round-robin
+    #[arg(long, value_name = "NAME", default_value = "adaptive", value_parser = partitioner)]
+    pub partitioner: Partitioner,
+    /// Time in ms for which a batch waits for more records
+    #[arg(long, value_name = "MS", default_value_t = 5)]
+    pub linger: u64,
+    /// Size of a full batch in bytes, before compression
+    #[arg(long, value_name = "BYTES", default_value_t = 512 << 10)]
+    pub batch_bytes: usize,
+    /// Store each record once, even if it is sent again after an error; needs --acks all
+    #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    pub idempotent: bool,
+    /// Add a header to every record
+    #[arg(short = 'H', long, value_name = "KEY=VALUE", value_parser = key_value)]
+    pub header: Vec<(String, String)>,
+    /// Text that stands for null as a whole key or value
+    #[arg(long, value_name = "TEXT")]
+    pub null_marker: Option<String>,
+    /// Keep the CR of lines that end with CRLF, and a byte-order mark before the first line
+    #[arg(long)]
+    pub raw_lines: bool,
+    /// Continue after lines that cannot be delivered, and list them on stderr
+    #[arg(long)]
+    pub keep_going: bool,
+    /// Time in seconds for which to retry a line, while a broker is not available or its disk is full
+    #[arg(long, value_name = "SECONDS", default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub delivery_timeout: u64,
+}
+
+/// The key and the value of a record; `None` for one that is null.
+type KeyValue<'l> = (Option<&'l [u8]>, Option<&'l [u8]>);
+
+impl Args {
+    /// Returns whether each line has a key before its value.
+    pub fn has_keys(&self) -> bool {
+        self.keys || self.key_separator.is_some()
+    }
+
+    /// Splits an input line into the key and the value of its record, as the options demand. Returns `None` if the separator is
+    /// missing.
+    pub fn split<'l>(&self, line: &'l [u8]) -> Option<KeyValue<'l>> {
+        let marker = self.null_marker.as_deref().map(str::as_bytes);
+        let unless_null = |bytes: &'l [u8]| Some(bytes).filter(|&bytes| Some(bytes) != marker);
+        if !self.has_keys() {
+            return Some((None, unless_null(line)));
+        }
+        let separator = self.key_separator.as_deref().unwrap_or(":").as_bytes();
+        let at = line.windows(separator.len()).position(|window| window == separator)?;
+        Some((unless_null(&line[..at]), unless_null(&line[at + separator.len()..])))
+    }
+}
+
+fn codec(text: &str) -> Result<Compression, String> {
+    let found = Compression::ALL.into_iter().find(|codec| codec.name() == text);
+    found.ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
+}
+
+fn acks(text: &str) -> Result<Acks, String> {
+    match text {
+        "all" | "-1" => Ok(Acks::All),
+        "1" => Ok(Acks::Leader),
+        "0" => Ok(Acks::None),
+        _ => Err("expected all, 1 or 0".to_owned()),
+    }
+}
+
+fn partitioner(text: &str) -> Result<Partitioner, String> {
+    match text {
+        "adaptive" => Ok(Partitioner::default()),
+        "sticky" => Ok(Partitioner::Sticky),
+        "round-robin" => Ok(Partitioner::RoundRobin),
+        _ => Err("expected adaptive, sticky or round-robin".to_owned()),
+    }
+}

@@ -1,0 +1,7 @@
+//! The commands that run a node, or work on its machine and its files.
+
+pub mod cert;
+pub mod doctor;
+pub mod health;
+pub mod log_dump;
+pub mod serve;

@@ -1,0 +1,50 @@
+//! `ottla doctor`: finds the reasons why a broker with the given settings would not start or run well.
+
+use std::io;
+
+use broker::LogLevels;
+use broker::doctor::{Finding, Severity, examine};
+use serde_json::json;
+
+use crate::connection::options::Connect;
+use crate::failure::Failure;
+use crate::output::Output;
+use crate::server::serve::Settings;
+
+const EXAMPLES: &str = "\
+Examples:
+  ottla doctor
+  ottla doctor --config server.properties
+  ottla doctor --data /var/lib/ottla --listen 0.0.0.0:9092 --durable
+  ottla doctor --json | jq 'select(.severity != \"OK\")'
+
+It takes the options of `ottla serve` and changes nothing. The exit code is 1 if a check has the result FAIL.";
+
+/// Check settings, data directories, ports and limits, with advice on each problem
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub struct Args {
+    #[command(flatten)]
+    settings: Settings,
+}
+
+/// Checks the settings and prints the result of each check. Fails if one of them is [`Severity::Fail`].
+pub fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
+    let options = args.settings.options(connect, LogLevels::default())?;
+    let findings = examine(&options);
+    findings.iter().try_for_each(|finding| print(finding, output))?;
+    match findings.iter().filter(|finding| finding.severity == Severity::Fail).count() {
+        0 => Ok(()),
+        failed => Err(Failure::failed(format!("{failed} of {} checks failed", findings.len()))),
+    }
+}
+
+fn print(finding: &Finding, output: Output) -> io::Result<()> {
+    let Finding { severity, subject, text, advice } = finding;
+    let mut people = format!("{severity:<5} {subject}: {text}");
+    if !advice.is_empty() {
+        people += &format!("\n      -> {advice}");
+    }
+    let scripts = json!({ "severity": severity.to_string(), "subject": subject, "text": text, "advice": advice });
+    output.line(&people, &scripts)
+}

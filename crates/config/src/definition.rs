@@ -1,0 +1,8 @@
+//! The parts of which a configuration key is defined, as in Kafka's `ConfigDef`: type, valid values, synonyms and effect.
+
+pub mod key;
+pub mod key_support;
+pub mod synonyms;
+pub mod unsupported_reasons;
+pub mod validator;
+pub mod value_parsers;

@@ -1,0 +1,65 @@
+//! Lists the configuration keys that only Ottla has. Their names begin with `ottla.`, so that no later key of Kafka has the same one.
+
+use metadata::decide::AlterConfigs;
+
+use crate::definition::key::{Key, Scope, flag, long, text};
+use crate::definition::value_parsers::{millis, number, put};
+use crate::settings::Config;
+
+/// The name of the configuration key for the time in which each old segment is checked once.
+pub const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
+
+/// All configuration keys that only Ottla has. They are internal, so that clients get the same list of configs as from Kafka, unless
+/// somebody has set them.
+pub const KEYS: &[Key<Config>] = &[
+    text("ottla.audit.log")
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| {
+            put(&mut c.audit.file, Ok(Some(v.trim()).filter(|v| !v.is_empty()).map(Into::into)))
+        })
+        .doc(
+            "The file with the audit log: a line of JSON for each login, each denied operation and each change of the \
+             cluster. Empty: there is none.",
+        ),
+    long("ottla.audit.log.max.bytes")
+        .default("1073741824")
+        .at_least(1024)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.audit.max_bytes, number(v)))
+        .doc("The largest size of the audit log, together with the file before it, whose name ends with .1."),
+    text("ottla.audit.topic")
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.audit.topic, topic_name(v)))
+        .doc(
+            "The topic with the audit log, to which all nodes write. If it doesn't exist, they create it with the \
+             defaults for new topics. Empty: there is none.",
+        ),
+    // `in_force::flag` reads the value.
+    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(Scope::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+        "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
+         that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
+    ),
+    long(SCRUB_INTERVAL)
+        .default("1209600000")
+        .at_least(0)
+        .scope(Scope::ClusterWide)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.scrub_interval, millis(v)))
+        .doc(
+            "The time in which the broker reads each old segment once from the disk and checks it for damage. 0 turns \
+             these checks off, and the repair of damaged segments with them.",
+        ),
+];
+
+/// Reads the name of a topic that isn't internal; an empty text stands for none.
+fn topic_name(value: &str) -> Result<Option<String>, String> {
+    let name = value.trim();
+    match metadata::check_topic_name(name) {
+        _ if name.is_empty() => Ok(None),
+        Ok(()) if name.starts_with("__") => Err("The topics whose names begin with __ are internal".to_owned()),
+        Ok(()) => Ok(Some(name.to_owned())),
+        Err(error) => Err(error.told(name)),
+    }
+}

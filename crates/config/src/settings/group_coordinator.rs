@@ -1,0 +1,122 @@
+//! Holds the broker's settings of the group coordinator and of `__consumer_offsets`, the topic in which it stores groups.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::{MigrationPolicy, Settings};
+use record::Compression;
+
+use super::consumer_group_bounds::{Bounds, ConsumerBounds};
+use crate::error::ConfigError;
+
+/// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
+#[derive(Debug, Clone)]
+pub struct GroupsConfig {
+    /// The settings by which the coordinator decides: time-outs, intervals, limits and assignors.
+    pub settings: Settings,
+    /// The values that a consumer group may set for itself.
+    pub consumer_bounds: ConsumerBounds,
+    /// The number of partitions of `__consumer_offsets` (`offsets.topic.num.partitions`).
+    pub partitions: i32,
+    /// The number of replicas of `__consumer_offsets`, never more than there are brokers (`offsets.topic.replication.factor`).
+    pub replication_factor: i16,
+    /// The largest size of a segment of `__consumer_offsets`, in bytes (`offsets.topic.segment.bytes`).
+    pub segment_bytes: i32,
+    /// The compression of the batches in `__consumer_offsets` (`offsets.topic.compression.codec`).
+    pub codec: Compression,
+    /// The longest time until a commit of offsets is answered (`offsets.commit.timeout.ms`).
+    pub commit_timeout: Duration,
+}
+
+impl Default for GroupsConfig {
+    fn default() -> GroupsConfig {
+        GroupsConfig {
+            settings: Settings::default(),
+            consumer_bounds: ConsumerBounds::default(),
+            partitions: 50,
+            replication_factor: 3,
+            segment_bytes: 100 << 20,
+            codec: Compression::None,
+            commit_timeout: Duration::from_secs(5),
+        }
+    }
+}
+
+impl GroupsConfig {
+    /// Rejects default settings of consumer groups that lie outside of the bounds for a single group, and a heartbeat interval
+    /// that isn't shorter than the session timeout.
+    pub fn check(&self) -> Result<(), ConfigError> {
+        let (consumer, bounds) = (&self.settings.consumer, &self.consumer_bounds);
+        let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
+        let (session, heartbeat) = (millis(consumer.session_timeout), millis(consumer.heartbeat_interval));
+        let key = |setting: &str| format!("group.consumer.{setting}");
+        for (setting, value, Bounds { least, most }) in [
+            ("session.timeout.ms", session, bounds.session_timeout),
+            ("heartbeat.interval.ms", heartbeat, bounds.heartbeat_interval),
+            ("assignment.interval.ms", millis(consumer.assignment_interval), bounds.assignment_interval),
+        ] {
+            let (min, max) = (key(&format!("min.{setting}")), key(&format!("max.{setting}")));
+            let no_less = format!("must be greater than or equal to {min}, which is {least}");
+            if most < least {
+                return Err(ConfigError::invalid(&max, &most.to_string(), no_less));
+            }
+            let reason = match value {
+                _ if value < least => no_less,
+                _ if value > most => format!("must be less than or equal to {max}, which is {most}"),
+                _ => continue,
+            };
+            return Err(ConfigError::invalid(&key(setting), &value.to_string(), reason));
+        }
+        if heartbeat >= session {
+            let reason = format!("must be less than {}, which is {session}", key("session.timeout.ms"));
+            return Err(ConfigError::invalid(&key("heartbeat.interval.ms"), &heartbeat.to_string(), reason));
+        }
+        Ok(())
+    }
+}
+
+/// Parses the number that stands for a compression type in `offsets.topic.compression.codec`: 0 to 4.
+pub fn codec(value: &str) -> Result<Compression, String> {
+    match value.trim() {
+        "0" => Ok(Compression::None),
+        "1" => Ok(Compression::Gzip),
+        "2" => Ok(Compression::Snappy),
+        "3" => Ok(Compression::Lz4),
+        "4" => Ok(Compression::Zstd),
+        _ => Err(format!("Unknown compression type id: {}", value.trim())),
+    }
+}
+
+/// Parses the value of `group.consumer.migration.policy`, in upper or lower case.
+pub fn migration_policy(value: &str) -> Result<MigrationPolicy, String> {
+    match value.trim().to_ascii_lowercase().as_str() {
+        "bidirectional" => Ok(MigrationPolicy::Bidirectional),
+        "upgrade" => Ok(MigrationPolicy::Upgrade),
+        "downgrade" => Ok(MigrationPolicy::Downgrade),
+        "disabled" => Ok(MigrationPolicy::Disabled),
+        _ => Err("there is no such policy".to_owned()),
+    }
+}
+
+/// Parses the value of `group.consumer.assignors`, a list of assignors, each by its name or by the name of its class in Kafka.
+/// Returns their names.
+pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, String> {
+    let parse = |name: &str| match name {
+        "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => Ok("uniform".into()),
+        "range" | "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => Ok("range".into()),
+        other => Err(format!("unknown assignor {other}: Ottla has uniform and range")),
+    };
+    let names = value.split(',').map(str::trim).filter(|name| !name.is_empty());
+    let assignors: Vec<_> = names.map(parse).collect::<Result<_, _>>()?;
+    if assignors.is_empty() { Err("at least one assignor is needed".to_owned()) } else { Ok(assignors) }
+}
+
+/// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`, as Kafka
+/// does.
+pub fn serves_consumer_protocol(value: &str) -> Result<bool, String> {
+    let mut protocols = value.split(',').map(str::trim);
+    if protocols.clone().any(|protocol| protocol == "classic") {
+        return Ok(protocols.any(|protocol| protocol == "consumer"));
+    }
+    Err("Disabling the 'classic' protocol is not supported.".to_owned())
+}

@@ -1,0 +1,151 @@
+//! Fills placeholders such as `${env:PASSWORD}` in the settings of the start, as Kafka's config providers do (KIP-421).
+//!
+//! ```text
+//! config.providers=env,file,dir
+//! ${env:NAME}              an environment variable (KIP-887)
+//! ${file:PATH:KEY}         a key in a `.properties` file (KIP-297)
+//! ${dir:PATH:NAME}         the content of a file in a directory (KIP-632)
+//! ```
+//!
+//! Kafka keeps a placeholder that it can't fill, which makes the placeholder itself a password. Here it is an error.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+use regex::Regex;
+
+use crate::file_format::properties;
+use crate::settings::listener::entries;
+use crate::sources::Sources;
+
+const KEY: &str = "config.providers";
+const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+
+/// The config providers that the settings declare.
+pub struct Providers<'s> {
+    /// The values of `config.providers` and of the keys below it.
+    declared: BTreeMap<String, String>,
+    sources: &'s Sources,
+}
+
+/// A value whose placeholders are filled.
+pub struct Filled {
+    /// The whole value.
+    pub value: String,
+    /// The parts of the value that come from providers.
+    pub provided: Vec<String>,
+}
+
+/// Returns whether `key` declares a provider or one of its parameters.
+pub fn is_key(key: &str) -> bool {
+    key.strip_prefix(KEY).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+impl<'s> Providers<'s> {
+    /// Returns the providers that `values` declare. They read the variables and files of `sources`.
+    pub fn new(values: &BTreeMap<String, String>, sources: &'s Sources) -> Providers<'s> {
+        let declared = values.iter().filter(|(key, _)| is_key(key));
+        Providers { declared: declared.map(|(key, value)| (key.clone(), value.clone())).collect(), sources }
+    }
+
+    /// Fills all placeholders in `value`. What a provider returns is not searched for further ones.
+    ///
+    /// # Errors
+    /// A placeholder can't be filled. The text names the cause, and no provided value.
+    pub fn fill(&self, value: &str) -> Result<Filled, String> {
+        let (mut filled, mut rest) = (Filled { value: String::new(), provided: Vec::new() }, value);
+        while let Some((before, after)) = rest.split_once("${") {
+            let Some((inside, after)) = after.split_once('}') else { break };
+            filled.value.push_str(before);
+            match inside.split_once(':') {
+                Some((provider, wanted)) => {
+                    let (path, name) = wanted.split_once(':').unwrap_or(("", wanted));
+                    let provided = self.look_up(provider, path, name)?;
+                    filled.value.push_str(&provided);
+                    filled.provided.push(provided);
+                }
+                None => filled.value.extend(["${", inside, "}"]),
+            }
+            rest = after;
+        }
+        filled.value.push_str(rest);
+        Ok(filled)
+    }
+
+    fn look_up(&self, provider: &str, path: &str, name: &str) -> Result<String, String> {
+        if !self.declared.get(KEY).is_some_and(|names| entries(names).any(|other| other == provider)) {
+            return Err(format!(
+                "the value has a placeholder ${{{provider}:...}}, but {KEY} lacks `{provider}`: add it there"
+            ));
+        }
+        let class = self.setting(provider, "class").map(|class| class.strip_prefix(PACKAGE).unwrap_or(class));
+        let found = match (class, provider) {
+            (Some("EnvVarConfigProvider"), _) | (None, "env") => self.variable(provider, path, name),
+            (Some("FileConfigProvider"), _) | (None, "file") => self.in_file(provider, path, name),
+            (Some("DirectoryConfigProvider"), _) | (None, "dir") => self.in_directory(provider, path, name),
+            _ => Err(format!(
+                "Ottla loads no Java classes: set {KEY}.{provider}.class to {PACKAGE}EnvVarConfigProvider, \
+                 FileConfigProvider or DirectoryConfigProvider"
+            )),
+        };
+        found.map_err(|reason| format!("the config provider `{provider}`: {reason}"))
+    }
+
+    fn variable(&self, provider: &str, path: &str, name: &str) -> Result<String, String> {
+        if !path.is_empty() {
+            return Err(format!("variables have no path and no default: write ${{{provider}:NAME}}"));
+        }
+        if let Some(pattern) = self.setting(provider, "param.allowlist.pattern") {
+            let allowed = Regex::new(&format!("^(?:{pattern})$"));
+            if !allowed.map_err(|_| "allowlist.pattern is no regular expression")?.is_match(name) {
+                return Err(format!("allowlist.pattern doesn't allow the variable {name}"));
+            }
+        }
+        let found = self.sources.environment.iter().find(|(other, _)| other == name);
+        found.map(|(_, value)| value.clone()).ok_or_else(|| format!("the variable {name} is not set, or not UTF-8"))
+    }
+
+    fn in_file(&self, provider: &str, path: &str, key: &str) -> Result<String, String> {
+        self.check_path(provider, path)?;
+        let pairs = properties::parse(path, &self.sources.files.text(path)?).map_err(|error| error.to_string())?;
+        let found = pairs.into_iter().rev().find(|(other, _)| other == key);
+        found.map(|(_, value)| value).ok_or_else(|| format!("{path} has no key {key}"))
+    }
+
+    fn in_directory(&self, provider: &str, path: &str, name: &str) -> Result<String, String> {
+        self.check_path(provider, path)?;
+        match name.contains('/') {
+            true => Err(format!("{name} is not the name of a file in {path}")),
+            false => self.sources.files.value(&format!("{path}/{name}")),
+        }
+    }
+
+    /// Refuses a path outside of the provider's `allowed.paths` (KIP-993).
+    fn check_path(&self, provider: &str, path: &str) -> Result<(), String> {
+        if path.is_empty() {
+            return Err(format!("the path is missing: write ${{{provider}:PATH:NAME}}"));
+        }
+        match self.setting(provider, "param.allowed.paths").filter(|allowed| !allowed.is_empty()) {
+            Some(allowed) if !entries(allowed).any(|allowed| normalized(path).starts_with(normalized(allowed))) => {
+                Err(format!("allowed.paths doesn't allow {path}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn setting(&self, provider: &str, name: &str) -> Option<&str> {
+        self.declared.get(&format!("{KEY}.{provider}.{name}")).map(String::as_str)
+    }
+}
+
+/// Returns `path` without `..`.
+fn normalized(path: &str) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in Path::new(path).components() {
+        match component {
+            Component::ParentDir => drop(normal.pop()),
+            other => normal.push(other),
+        }
+    }
+    normal
+}

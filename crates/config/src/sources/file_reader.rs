@@ -1,0 +1,43 @@
+//! [`Files`]: access to the files that settings name, such as those with passwords.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::file_format::text_encoding;
+
+type Read = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
+
+/// The files that settings may name. With the default, no file exists.
+#[derive(Clone, Default)]
+pub struct Files(Option<Arc<Read>>);
+
+impl Files {
+    /// Returns the files whose content `read` returns.
+    pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> Files {
+        Files(Some(Arc::new(read)))
+    }
+
+    /// Returns whether there is a file at `path`. One that can't be read counts, so that its error is reported.
+    pub(crate) fn exists(&self, path: &str) -> bool {
+        let is_missing =
+            |error: io::Error| matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory);
+        !self.read(path).is_err_and(is_missing)
+    }
+
+    /// Returns the text of a file. The error is a clause that names the path and the cause.
+    pub(crate) fn text(&self, path: &str) -> Result<String, String> {
+        let bytes = self.read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
+        let text = text_encoding::decode(&bytes).map_err(|error| format!("{path}:{}: {}", error.line, error.reason))?;
+        Ok(text.into_owned())
+    }
+
+    /// Returns the text of a file with a single value, without the line break at its end.
+    pub(crate) fn value(&self, path: &str) -> Result<String, String> {
+        Ok(self.text(path)?.trim_end_matches(['\r', '\n']).to_owned())
+    }
+
+    fn read(&self, path: &str) -> io::Result<Vec<u8>> {
+        self.0.as_ref().map_or_else(|| Err(io::ErrorKind::NotFound.into()), |read| read(Path::new(path)))
+    }
+}
