@@ -72,6 +72,7 @@ impl SimClock {
     pub fn advance(&self, by: Duration) {
         let by_ns = u64::try_from(by.as_nanos()).expect("simulations end within 584 years");
         let before_ns = self.0.monotonic_ns.fetch_add(by_ns, Relaxed);
+        // Computed from the totals, so that steps below a millisecond add up.
         let passed_ms = (before_ns + by_ns) / NS_PER_MS - before_ns / NS_PER_MS;
         self.0.wall_ms.fetch_add(passed_ms.cast_signed(), Relaxed);
     }

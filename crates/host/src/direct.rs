@@ -48,8 +48,10 @@ impl DirectFile {
         let (start, wanted) = (position - skipped as u64, skipped + buffer.len());
         let len = wanted.next_multiple_of(BLOCK);
         let mut memory = vec![0; len + BLOCK];
+        // `O_DIRECT` needs an aligned address, which `Vec` doesn't promise, so the buffer has one block to spare.
         let aligned = memory.as_ptr().align_offset(BLOCK);
         let blocks = &mut memory[aligned..aligned + len];
+        // Only pages that this read brings in may go again. Others may be those that consumers read.
         let was_missing = !self.is_direct && self.file.cached_bytes(start, len as u64) == Some(0);
         let read = self.fill(blocks, start, wanted);
         if was_missing {

@@ -105,6 +105,7 @@ impl Disk {
             DiskKind::Real => real::read_dir(path)?,
             DiskKind::Sim(disk) => disk.read_dir(path)?,
         };
+        // The order of a real directory depends on the filesystem. Recovery relies on ascending names.
         entries.sort_unstable();
         Ok(entries)
     }
@@ -229,6 +230,7 @@ impl Disk {
     pub fn write_atomic(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let temporary = temporary_name(path)?;
         self.replace(path, &temporary, bytes).inspect_err(|error| {
+            // A part of a file must not keep a disk full.
             if error.kind() == io::ErrorKind::StorageFull {
                 let _ = self.remove_file(&temporary);
             }
@@ -248,14 +250,17 @@ impl Disk {
 
     fn replace(&self, path: &Path, temporary: &Path, bytes: &[u8]) -> io::Result<()> {
         let file = self.open(temporary, Open::Create)?;
+        // An earlier attempt may have left a longer file.
         file.set_len(0)?;
         self.fill_and_rename(&file, path, temporary, bytes)
     }
 
     fn fill_and_rename(&self, file: &File, path: &Path, temporary: &Path, bytes: &[u8]) -> io::Result<()> {
         file.write_all_at(bytes, 0)?;
+        // Before the rename. Otherwise a power failure could leave the new name with empty or torn content.
         file.sync_all()?;
         self.rename(temporary, path)?;
+        // The rename is a change of the directory, and only its sync makes that durable.
         self.sync_dir(parent(path))
     }
 }
@@ -337,6 +342,7 @@ impl File {
     /// Writes all slices one after the other at `position`. Makes one system call, or more if the system writes less or there are
     /// more than 1,024 slices. Uses up the slices. After an error a part may have been written.
     pub fn write_all_vectored_at(&self, mut slices: &mut [IoSlice<'_>], mut position: u64) -> io::Result<()> {
+        // Skips empty slices, for which a write would return 0 and look like a failure.
         IoSlice::advance_slices(&mut slices, 0);
         while !slices.is_empty() {
             let call = &slices[..slices.len().min(SLICES_PER_CALL)];

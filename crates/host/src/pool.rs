@@ -34,6 +34,7 @@ impl Pool {
     pub fn new(name: &str, threads: usize) -> io::Result<Pool> {
         assert!(threads > 0, "a pool needs a thread");
         let (shared, count) = (Arc::new(Shared::default()), threads);
+        // The pool exists before its threads, so that dropping it stops them if a later one can't start.
         let mut pool = Pool(PoolKind::Threads { shared: shared.clone(), threads: Mutex::default() });
         for index in 0..count {
             let shared = shared.clone();
@@ -76,8 +77,10 @@ impl Pool {
     pub fn stop(&self) {
         let PoolKind::Threads { shared, threads } = &self.0 else { return };
         shared.close();
+        // Taken out of the lock before the wait, so that a task may call this, too.
         let threads = std::mem::take(&mut *threads.lock().unwrap_or_else(PoisonError::into_inner));
         let here = thread::current().id();
+        // A thread that waited for itself would never end.
         for thread in threads.into_iter().filter(|thread| thread.thread().id() != here) {
             // The result tells nothing: a thread catches the panics of its tasks.
             let _ = thread.join();
@@ -111,6 +114,7 @@ impl Shared {
         let full = |queue: &mut Queue| queue.tasks.len() >= Pool::QUEUED_MAX && !queue.closed;
         let mut queue = self.taken.wait_while(self.lock(), full).unwrap_or_else(PoisonError::into_inner);
         if queue.closed {
+            // The task is dropped after the lock, because dropping what it holds may use the pool.
             drop(queue);
             return;
         }
@@ -143,6 +147,7 @@ impl Shared {
 
     /// Waits for the next task and removes it from the queue. Returns `None` once the pool has stopped and the queue is empty.
     fn pop(&self) -> Option<Task> {
+        // A stopped pool still runs its queued tasks, so only an empty queue ends a thread.
         let idle = |queue: &mut Queue| queue.tasks.is_empty() && !queue.closed;
         let mut queue = self.filled.wait_while(self.lock(), idle).unwrap_or_else(PoisonError::into_inner);
         self.taken.notify_one();

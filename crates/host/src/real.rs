@@ -59,6 +59,7 @@ impl File {
     /// Reserves disk space for `len` bytes of the file from the position `offset`, without changing the file's length
     /// (`fallocate`). Returns `false` if the filesystem doesn't support that.
     pub(crate) fn allocate_ahead(&self, offset: u64, len: u64) -> io::Result<bool> {
+        // `KEEP_SIZE`, because recovery takes the length of a segment for the end of its batches.
         let allocate = || rustix::fs::fallocate(&self.0, FallocateFlags::KEEP_SIZE, offset, len);
         match rustix::io::retry_on_intr(allocate) {
             Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(false),
@@ -81,6 +82,7 @@ pub(crate) struct Lock(fs::File);
 pub(crate) fn lock(path: &Path) -> io::Result<Lock> {
     let File(file) = open(path, Open::Create, Readers::ByUmask)?;
     // Other errors are no obstacle: some filesystems have no such locks.
+    // Kafka locks with `fcntl`. Such a lock doesn't exclude this process itself, which `flock` does.
     let javas = rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive);
     if matches!(javas, Err(Errno::ACCESS | Errno::AGAIN)) {
         return Err(io::ErrorKind::WouldBlock.into());
@@ -217,6 +219,7 @@ pub(crate) fn fingerprint(path: &Path) -> io::Result<u64> {
 
 pub(crate) fn available_bytes(path: &Path) -> io::Result<u64> {
     let stat = rustix::io::retry_on_intr(|| rustix::fs::statvfs(path))?;
+    // Not `f_bfree`, which includes the blocks that only root may use.
     Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 

@@ -385,6 +385,7 @@ impl SimState {
     /// sync are lost at the next power failure, because the kernel marks the pages as clean all the same.
     fn sync(&mut self, inode: Inode, kind: OpKind) -> io::Result<()> {
         let verdict = self.faults.check(kind);
+        // A failed sync is recorded, too, because it changes what a power failure leaves.
         self.perform(if verdict.is_ok() { Op::Sync(inode) } else { Op::FailedSync(inode) });
         verdict
     }
@@ -435,6 +436,7 @@ impl SimFile {
         if len > FILE_BYTES_MAX {
             return Err(Errno::FBIG.into());
         }
+        // As on Linux, truncating a file frees the space that is reserved behind its end.
         state.reserved.remove(&self.inode);
         state.perform(Op::Change(Change::SetLen { inode: self.inode, len }));
         Ok(())

@@ -50,6 +50,7 @@ pub fn process() -> Process {
         .rsplit_once(')')
         .map(|(_, rest)| rest.split_whitespace().map(|field| field.parse().unwrap_or(0)).collect())
         .unwrap_or_default();
+    // The numbers are those of proc(5), and the fields after the name begin with the third.
     let field = |number: usize| fields.get(number - 3).copied().unwrap_or(0);
     let ticks = rustix::param::clock_ticks_per_second().max(1) as f64;
     let boot = read_text("/proc/stat").unwrap_or_default();

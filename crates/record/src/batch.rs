@@ -19,6 +19,7 @@ impl<'a> Batch<'a> {
             return Err(BatchError::Partial { needed: HEADER_LEN, present: bytes.len() });
         };
         let header = BatchHeader::decode(header);
+        // The magic byte has the same position in all formats. The other fields mean something only in v2.
         if header.magic != MAGIC {
             return Err(BatchError::Magic { magic: header.magic });
         }
@@ -121,6 +122,7 @@ impl<'a> Iterator for Batches<'a> {
                 self.rest = &self.rest[batch.bytes.len()..];
                 Some(Ok(batch))
             }
+            // A Fetch response may end within a batch, because the broker cuts it at a number of bytes.
             Err(BatchError::Partial { .. }) => None,
             Err(error) => {
                 self.rest = &[];

@@ -84,6 +84,7 @@ impl BatchBuilder {
         assert!(self.bytes.len() + len + 5 <= i32::MAX as usize, "a record batch is below 2 GiB");
 
         put_varint(&mut self.bytes, len as i64);
+        // The attributes of a record, which Kafka doesn't use.
         self.bytes.push(0);
         put_varint(&mut self.bytes, timestamp_delta);
         put_varint(&mut self.bytes, offset_delta);
@@ -125,6 +126,7 @@ impl BatchBuilder {
             }
         };
         header.batch_length = i32::try_from(bytes.len() - LOG_OVERHEAD).expect("a record batch is below 2 GiB");
+        // The checksum covers most of the header, so the header is written before and after it.
         bytes[..HEADER_LEN].copy_from_slice(&header.encode());
         header.crc = crc32c(&bytes[CRC_COVERS_FROM..]);
         bytes[..HEADER_LEN].copy_from_slice(&header.encode());

@@ -49,6 +49,7 @@ impl RecordChecks {
         if record.offset_delta != index {
             return Err(Invalid::OffsetDelta { index, offset_delta: record.offset_delta });
         }
+        // A record without a timestamp passes all bounds, as in Kafka.
         let timestamp = self.timestamp(record.timestamp_delta);
         if !self.is_within_bounds(timestamp) && timestamp != Timestamp::NONE.0 {
             let (min, max) = (Timestamp(self.min), Timestamp(self.max));

@@ -39,6 +39,7 @@ pub(crate) fn check_fast<'a>(checks: &mut RecordChecks, mut rest: Unchecked<'a>,
 /// Not inlined, nor is [`check_same_size`]: each of the two loops needs all registers.
 #[inline(never)]
 fn check_common<'a>(checks: &mut RecordChecks, rest: Unchecked<'a>, count: i32) -> Unchecked<'a> {
+    // A local copy, which the compiler can keep in registers.
     let mut sums = *checks;
     let Unchecked { mut index, mut bytes } = rest;
     while index < count {
@@ -48,6 +49,7 @@ fn check_common<'a>(checks: &mut RecordChecks, rest: Unchecked<'a>, count: i32) 
         }
         let (record, next) = bytes.split_at(layout.len);
         (index, bytes) = (index + 1, next);
+        // The next record begins with the same length, so the cheaper check of `Pattern` may apply.
         if record.first_chunk::<2>() == next.first_chunk() {
             break;
         }
@@ -163,6 +165,7 @@ impl Pattern {
     #[inline(always)]
     fn of(layout: &Layout, record: &[u8], index: i32) -> Option<Pattern> {
         let &Layout { timestamp_at, offset_at, key_at, value_len_at, value_at, headers_at, len, .. } = layout;
+        // An offset delta needs a second byte from 64 on, because zigzag encoding doubles it.
         if key_at > 8 || index == 64 {
             return None;
         }
@@ -200,6 +203,7 @@ impl Pattern {
             if self.value_len(record) != Some(self.value_len) || !are_headers(&record[self.headers_at..]) {
                 break;
             }
+            // If the heads are equal, the timestamp is that of the last record, which was checked.
             if head != self.head {
                 let has_same_size = (head ^ self.head) & !self.timestamp_mask == 0;
                 if !has_same_size || !checks.try_add(self.timestamp_delta(head), has_key) {

@@ -41,6 +41,7 @@ impl Rules {
 pub fn open(batch: &mut ProducedBatch<'_>, rules: &Rules, left: &mut usize) -> Result<(), Invalid> {
     let header = *batch.header();
     let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+    // Recompression reads and checks the records, too, so they are decompressed only once.
     if rules.recompresses(compression) {
         *batch = recompress(batch, rules, left)?;
         return Ok(());

@@ -46,6 +46,7 @@ pub(crate) fn recompress(
     };
     let mut bytes = vec![0; HEADER_LEN];
     encoding.compress(body, &mut bytes);
+    // The producer's batch may fit and the new one not, because the topic's codec may compress less.
     rules.check_message_size(bytes.len())?;
     rules.check_fits_segment(bytes.len())?;
     let attributes = header.attributes.with_compression(encoding.compression);

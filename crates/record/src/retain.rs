@@ -72,6 +72,7 @@ impl<'a> StoredRecords<'a> {
                 record.put(timestamp.0.wrapping_sub(base_timestamp.0), &mut records);
             }
         }
+        // With `LogAppendTime` the header has the only timestamp that counts.
         let is_append_time = header.attributes.is_log_append_time();
         let max_timestamp = largest.filter(|_| !is_append_time).unwrap_or(header.max_timestamp);
         let mut bytes = vec![0; HEADER_LEN];
@@ -96,6 +97,7 @@ pub fn emptied(header: &BatchHeader) -> Vec<u8> {
 /// Writes `header`, with the right length and checksum, to the start of `bytes`, where the batch has room for it.
 fn sealed(mut header: BatchHeader, mut bytes: Vec<u8>) -> Vec<u8> {
     header.batch_length = i32::try_from(bytes.len() - LOG_OVERHEAD).expect("a record batch is below 2 GiB");
+    // The checksum covers most of the header, so the header is written before and after it.
     bytes[..HEADER_LEN].copy_from_slice(&header.encode());
     header.crc = crc32c(&bytes[CRC_COVERS_FROM..]);
     bytes[..HEADER_LEN].copy_from_slice(&header.encode());

@@ -76,6 +76,7 @@ impl<'a> ProducedBatch<'a> {
 
     /// Replaces the header of the batch by `header` with a new checksum. Does nothing if they are equal.
     pub(crate) fn set_header(&mut self, mut header: BatchHeader) {
+        // Most headers are right already, and a new checksum would read the whole batch again.
         if header == self.header {
             return;
         }
@@ -109,6 +110,7 @@ impl<'a> ProducedBatch<'a> {
 ///
 /// Up to 16 bytes after the batch are ignored, as in Apache Kafka. More of them could be the start of another batch.
 pub fn validate<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a>, Invalid> {
+    // The order of these checks decides which error a batch with several faults gets. It is that of Kafka.
     let batch = only_batch(records)?;
     check_placement(&batch, rules)?;
     let compression = check_header(batch.header())?;
@@ -116,8 +118,10 @@ pub fn validate<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a
     check_append_time(&header, rules)?;
     let largest = match compression {
         Compression::None => walk(&header, batch.body(), rules)?,
+        // The broker decompresses these records later, and only if `Rules::must_open` says so.
         _ => header.max_timestamp,
     };
+    // For a batch that gets another codec, the size afterwards counts.
     if !rules.recompresses(compression) {
         rules.check_fits_segment(batch.bytes().len())?;
     }
@@ -166,6 +170,7 @@ fn check_placement(batch: &Batch<'_>, rules: &Rules) -> Result<(), Invalid> {
     if base_offset != Offset(0) {
         return Err(Invalid::BaseOffset { base_offset });
     }
+    // The size comes first, so that no checksum is computed for a batch that is too large anyway.
     rules.check_message_size(batch.bytes().len())?;
     let (stored, computed) = (batch.header().crc, batch.computed_crc());
     if stored != computed {
@@ -184,9 +189,11 @@ fn check_header(header: &BatchHeader) -> Result<Compression, Invalid> {
     if record_count <= 0 {
         return Err(Invalid::RecordCount { record_count });
     }
+    // The log assigns offsets by the header alone. Only compaction may leave offsets without records.
     if last_offset_delta != record_count - 1 {
         return Err(Invalid::OffsetRange { last_offset_delta, record_count });
     }
+    // A producer could otherwise end transactions with markers of its own.
     if header.attributes.is_control() {
         return Err(Invalid::Control);
     }

@@ -76,6 +76,7 @@ impl<'a> Cursor<'a> {
         let mut value = u64::from(first & 0x7F);
         for shift in (7..width).step_by(7) {
             let byte = self.byte()?;
+            // The last byte has room for more bits than the integer.
             if shift + 7 > width && u32::from(byte) >= 1 << (width - shift) {
                 return Err(Malformed::Varint);
             }

@@ -20,6 +20,7 @@ pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &Rules) -> Result<T
         if rest.index >= header.record_count {
             break;
         }
+        // The fast check stops at an uncommon or invalid record. This one takes it, or finds its error.
         rest = check_next(&mut checks, rest)?;
     }
     if rest.bytes.is_empty() { checks.finish() } else { Err(trailing_bytes(header)) }
@@ -47,6 +48,7 @@ pub(crate) fn walk_compressed(
 ) -> Result<Timestamp, Invalid> {
     let mut stream = Stream::open(codec, body, *left)?;
     let largest = walk_stream(header, &mut stream, rules);
+    // A rejected batch has cost the work, too, so it counts against the budget of the request.
     *left = match largest {
         Err(Invalid::Compressed(CodecError::TooLarge { .. })) => 0,
         _ => stream.left(),
@@ -59,6 +61,7 @@ fn walk_stream(header: &BatchHeader, stream: &mut Stream<'_>, rules: &Rules) -> 
     for index in 0..header.record_count {
         checks.add(index, &read_next(stream).map_err(|error| error.at(index))?)?;
     }
+    // Reading to the end also makes the codec verify its own checksum.
     if !stream.unread().is_empty() || stream.more()? {
         return Err(trailing_bytes(header));
     }

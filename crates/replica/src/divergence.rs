@@ -17,6 +17,7 @@ pub struct EpochEnd {
 /// log, or that of the largest epoch before it; `None` if the leader's log has only older epochs. `latest` is the epoch of the
 /// leader's last record, with the end of its log.
 pub fn divergence(fetched: EpochEnd, own: Option<EpochEnd>, latest: EpochEnd) -> Option<EpochEnd> {
+    // A follower without records has nothing that could differ.
     if fetched.epoch == LeaderEpoch::NONE {
         return None;
     }
@@ -26,6 +27,7 @@ pub fn divergence(fetched: EpochEnd, own: Option<EpochEnd>, latest: EpochEnd) ->
         None if latest.epoch == LeaderEpoch::NONE => EpochEnd { end: latest.end, ..fetched },
         None => latest,
     };
+    // Records with the same epoch and offset come from the same leader, so they are equal (KIP-101).
     (own.epoch < fetched.epoch || own.end < fetched.end).then_some(own)
 }
 

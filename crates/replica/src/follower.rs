@@ -127,6 +127,7 @@ impl Follower {
             return Ok(());
         }
         let end = fetch.position.offset;
+        // The fetch comes from an earlier process of the broker, whose records may be lost (KIP-903).
         if fetch.broker_epoch < self.broker_epoch {
             return Err(FetchError::StaleBrokerEpoch);
         }
@@ -159,12 +160,14 @@ impl Follower {
         self.latest_fetch = Some((now, fetch.leader_end));
         self.broker_epoch = fetch.broker_epoch;
         self.end = Some(fetch.position);
+        // A new process may begin with another log, so only the start of the same process never falls.
         self.log_start = self.log_start.filter(|_| is_same_process).max(Some(fetch.log_start));
         Ok(())
     }
 
     /// Notes a fetch at `offset` of a follower that is out of sync and lacks committed records.
     pub(crate) fn fetched_behind(&mut self, offset: Offset, now: Duration) {
+        // A follower that repeats its offset is stuck, and must not hold back compactions forever.
         if self.fetch_offset.replace(offset) != Some(offset) {
             self.catching_up = Some(now);
         }
@@ -188,6 +191,7 @@ impl Follower {
         self.is_late = self.caught_up_at.is_none_or(|at| now.saturating_sub(at) > max_lag);
         self.is_advancing &= self.latest_fetch.is_some_and(|(at, _)| now.saturating_sub(at) <= max_lag);
         self.catching_up = self.catching_up.filter(|at| now.saturating_sub(*at) <= DELETIONS_WAIT);
+        // The progress belongs to the process that has fetched. It says nothing about a later one (KIP-903).
         self.barred_epoch = Some(self.broker_epoch).filter(|epoch| registered_epoch != Some(*epoch));
     }
 

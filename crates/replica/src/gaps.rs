@@ -53,6 +53,7 @@ impl FreshCopy {
 pub fn has_gap(mut end: Offset, mut headers: impl Iterator<Item = BatchHeader>) -> bool {
     headers.any(|header| {
         let lacks_batches = header.base_offset > std::mem::replace(&mut end, header.next_offset());
+        // A compaction removes whole batches, or records within one, which keeps its offsets.
         lacks_batches || i64::from(header.record_count) <= i64::from(header.last_offset_delta)
     })
 }

@@ -123,11 +123,13 @@ impl Leader {
     /// change. The high watermark also waits for followers that have caught up and are about to join: under load they would never
     /// reach it otherwise. It doesn't move while fewer than `min_in_sync` replicas are in sync (KIP-966).
     pub fn high_watermark(&mut self, own_end: LogPosition, min_in_sync: usize) -> LogPosition {
+        // With too few replicas in sync nothing is committed. So those that have left still have all committed records (KIP-966).
         if self.term.isr.len() >= min_in_sync.min(self.term.replicas.len()) {
             let counting = self.followers.iter().filter(|follower| self.counts(follower));
             // A follower that has not fetched may have nothing.
             let ends = counting.map(|follower| follower.end.unwrap_or_default());
             let lowest = ends.fold(own_end, |lowest, end| if end.offset < lowest.offset { end } else { lowest });
+            // A follower that begins to count may be behind the high watermark, which never goes back.
             if lowest.offset > self.high_watermark.offset {
                 self.high_watermark = lowest;
             }
@@ -137,7 +139,9 @@ impl Leader {
 
     /// Returns whether the high watermark must not pass the end of `follower`.
     fn counts(&self, follower: &Follower) -> bool {
+        // A follower that is being removed counts until the controller agrees, because it may still be elected.
         self.term.isr.contains(&follower.id)
+            // The controller may have accepted the request already, and may then elect this follower (KIP-497).
             || self.request.as_ref().is_some_and(|request| request.alteration.contains(follower.id))
             || !follower.is_late && follower.may_join()
     }
@@ -193,10 +197,12 @@ impl Leader {
         for follower in &mut self.followers {
             follower.judge(own_end, may_join(follower.id), max_lag, now);
         }
+        // One request at a time: each names the partition epoch that the one before would change.
         if let Some(request) = &mut self.request {
             let is_sent = std::mem::replace(&mut request.is_sent, true);
             return (!is_sent).then(|| request.alteration.clone());
         }
+        // Late followers leave before others join, because they hold back the high watermark.
         let isr = self.successors(own_end).or_else(|| self.without_late()).or_else(|| self.with_newcomer(now))?;
         let epoch_of = |id| match self.followers.iter().find(|follower| follower.id == id) {
             Some(follower) => follower.broker_epoch,
@@ -215,6 +221,7 @@ impl Leader {
     pub fn altered(&mut self, alteration: &Alteration, outcome: AlterationOutcome) {
         let Some(request) = self.request.as_mut().filter(|request| request.alteration == *alteration) else { return };
         match outcome {
+            // The metadata may have overtaken the response, and an older set must not replace a newer one.
             AlterationOutcome::Accepted { isr, partition_epoch } if partition_epoch >= self.term.partition_epoch => {
                 self.request = None;
                 self.replace_in_sync(&isr);
@@ -236,6 +243,7 @@ impl Leader {
                 }
                 self.request = None;
             }
+            // An earlier copy of the request may have been applied. Its replicas count until the metadata tell the result.
             AlterationOutcome::Accepted { .. } | AlterationOutcome::Unknown => {}
             AlterationOutcome::Retry => request.is_sent = false,
         }
@@ -289,6 +297,7 @@ impl Leader {
     /// Returns the in-sync set with one more follower; `None` if no follower is ready.
     fn with_newcomer(&mut self, now: Duration) -> Option<Vec<BrokerId>> {
         let id = self.newcomer()?;
+        // The follower gets the full time to lag from now on, or it could be removed as soon as it has joined.
         self.followers.iter_mut().filter(|follower| follower.id == id).for_each(|follower| follower.joins(now));
         Some(self.term.isr.iter().copied().chain([id]).collect())
     }

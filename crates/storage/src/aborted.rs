@@ -93,6 +93,7 @@ pub(crate) fn in_batches(
 fn producers_before(segment: &Segment) -> io::Result<(Producers, Offset)> {
     let (disk, dir) = (segment.files().disk(), segment.files().dir());
     let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
+    // A power failure may have torn a snapshot. An older one gives the same state, after a longer replay.
     for offset in offsets.into_iter().rev().filter(|offset| *offset <= segment.base_offset) {
         if let Some(snapshot) = snapshot::load(disk, dir, offset)? {
             return Ok((snapshot.producers, offset));
@@ -119,6 +120,7 @@ impl LogReader {
             let (segment, before) = (&all[index], found.len());
             let collected = match segment.transactions.collect(records, mode, &mut found) {
                 Err(error) if is_loss(&error) && !segment.is_given_up() => {
+                    // The index may have given some entries before the error, and the batches give them again.
                     found.truncate(before);
                     self.collect_lost(&all[..=index], records, mode, &mut found)
                 }
@@ -153,6 +155,7 @@ impl LogReader {
             entries => entries?,
         };
         let is_last = pick(&entries, records, found);
+        // The active segment may get more markers, so only the entries of a sealed one are final.
         if sealed_size.is_some() {
             segment.transactions.remember(entries);
         }

@@ -118,10 +118,12 @@ impl ActiveSegment {
         let wanted = (must + ahead).min(limit);
         let reserve = |up_to: u64| {
             let position = u64::from(self.position);
+            // The check comes first: the filesystem would also hand out the reserve that deletions need.
             take_room(up_to - u64::from(self.reserved))?;
             file.allocate_ahead(position, up_to - position).map(|_| up_to)
         };
         let up_to = match reserve(wanted) {
+            // The space for later batches is optional. Only this append must fit.
             Err(error) if is_storage_full(&error) => reserve(must)?,
             reserved => reserved?,
         };
@@ -144,6 +146,7 @@ impl ActiveSegment {
         slices: &mut [IoSlice<'_>],
         now: Timestamp,
     ) -> io::Result<()> {
+        // Released before any return, so that an idle log keeps no descriptor.
         let file = self.file();
         self.held = None;
         let Some(first) = headers.clone().next() else { return Ok(()) };
@@ -151,6 +154,7 @@ impl ActiveSegment {
             self.birth.first_timestamp = Some(first.max_timestamp).filter(|timestamp| timestamp.0 >= 0);
         }
         self.birth.first_append.get_or_insert(now);
+        // The batches come first: after the death of the process, recovery trusts every batch that has an index entry.
         self.write_batches(&file?, slices)?;
         self.position = self.write_index(headers)?;
         Ok(())
@@ -197,6 +201,7 @@ impl ActiveSegment {
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         let last = self.indexer.time_entry();
         self.append_times(last.as_slice())?;
+        // The length stays the same. Truncating frees the space that is reserved behind it.
         self.segment.log()?.set_len(u64::from(self.position))?;
         self.reserved = self.position;
         Ok(())

@@ -75,6 +75,7 @@ impl AppendTimes {
             return Ok(());
         }
         match written.store(disk, dir, durable) {
+            // Without the file the records only stay longer. With the old one, new records would expire too early.
             Err(error) if is_storage_full(&error) => AppendTimes::remove(disk, dir),
             stored => stored,
         }

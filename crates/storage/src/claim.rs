@@ -52,6 +52,7 @@ impl LogDir {
     /// Marks the log `name`, durably, as the one that counts if another log directory has a log of the same name.
     pub(crate) fn claim(&self, name: &str) -> io::Result<()> {
         let log = self.path().join(name);
+        // The mark is an empty file, so only its name needs a sync.
         self.watch(self.disk().open(&log.join(MOVED), Open::Create))?;
         self.watch_sync(self.disk().sync_dir(&log))
     }

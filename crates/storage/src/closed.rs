@@ -77,6 +77,7 @@ impl ClosedLogs {
     pub(crate) fn read_and_remove(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let path = dir.join(CLOSED_LOGS);
         let Some(bytes) = files::read_if_there(disk, &path)? else { return Ok(()) };
+        // The descriptions are wrong as soon as a log changes, so no later start may find them.
         disk.remove_file(&path)?;
         *self.lock() = crate::checkpoint::without_checksum(&bytes).and_then(decode).unwrap_or_default();
         Ok(())

@@ -123,6 +123,7 @@ impl Compaction {
     /// directory has failed.
     pub fn run(&self, run: &CompactionRun<'_>) -> Result<CompactionOutcome, CompactionError> {
         match self.run_with(run, Self::listed_aborted) {
+            // An index has lost an abort, so aborted records would count as committed. The batches have the truth.
             Err(CompactionError::UnlistedAbort { .. }) => self.run_with(run, Self::find_aborted),
             ran => ran,
         }
@@ -160,6 +161,7 @@ impl Compaction {
             outcome.bytes_after += self.compact(group, &mut filter, run, truncations)?.unwrap_or(before);
             rest = behind;
         }
+        // Only now: after a crash before this line, the next compaction maps the same keys again.
         self.end(&mapped, truncations)?;
         Ok(outcome)
     }
@@ -168,6 +170,7 @@ impl Compaction {
     /// notes that the log may have gaps below `end`. Returns the number of truncations of the log so far.
     fn begin(&self, end: Offset) -> Result<u64, CompactionError> {
         let (disk, files) = (self.dir.disk(), self.files());
+        // Recovery rebuilds epochs and producers from the batches, which is impossible once batches are gone.
         self.dir.watch_sync(LeaderEpochs::sync(disk, files.dir()))?;
         for extension in [files::WINDOWS, files::SNAPSHOT] {
             match disk.open(&files::path(files.dir(), end, extension), Open::ReadWrite) {
@@ -175,10 +178,12 @@ impl Compaction {
                 file => self.dir.watch_sync(file?.sync_data())?,
             }
         }
+        // Under this lock no deletion or move takes the directory between the check and the write.
         let sealed = self.reader.shared().sealed();
         if self.dir.failed() || !sealed.may_compact(&files) {
             return Err(CompactionError::GivenUp);
         }
+        // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
         self.dir.watch(gaps::allow_below(disk, files.dir(), end))?;
         Ok(sealed.truncations)
     }
@@ -187,6 +192,7 @@ impl Compaction {
     fn end(&self, mapped: &MappedKeys, truncations: u64) -> Result<(), CompactionError> {
         let files = self.files();
         let sealed = self.reader.shared().sealed();
+        // After a truncation, records that were never mapped may have offsets below `mapped.end`.
         if self.dir.failed() || !sealed.may_compact(&files) || sealed.truncations != truncations {
             return Err(CompactionError::GivenUp);
         }
@@ -243,6 +249,7 @@ impl Compaction {
         let ends_behind_start = |transaction: &&AbortedTransaction| transaction.last_offset >= run.part.start;
         let mut transactions = SeenTransactions::new(aborted.iter().filter(ends_behind_start).copied().collect());
         let mapped = self.read_keys(&mut transactions, run)?;
+        // The keys of a transaction count only if it was committed, and its marker may lie behind the mapped part.
         self.check_markers(&transactions, mapped.end)?;
         Ok(mapped)
     }
@@ -303,6 +310,7 @@ impl Compaction {
                     transactions.check()?;
                     continue;
                 }
+                // An aborted record must not replace the committed one of its key.
                 if transactions.see_data(&batch) {
                     continue;
                 }
@@ -314,6 +322,7 @@ impl Compaction {
                     );
                 }
                 keys.touch(found.iter().map(|(key, _)| *key));
+                // The map is full. The next compaction begins at the first record that didn't fit.
                 if let Some((_, first_left)) = found.iter().find(|(key, offset)| !keys.put(*key, *offset)) {
                     return Ok(MappedKeys { keys, end: *first_left });
                 }
@@ -349,6 +358,7 @@ impl Compaction {
         let mut output = Output::new(&self.dir, self.reader.shared(), &group[0], buffer_bytes, interval, run.pace);
         let mut scratch = Vec::new();
         for (index, segment) in group.iter().enumerate() {
+            // A merge changes the first segment even if no record goes.
             if index > 0 {
                 output.differ()?;
             }

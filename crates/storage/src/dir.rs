@@ -232,8 +232,9 @@ impl LogDir {
 
     /// Fails the log directory because of `error`: nothing is written to it from now on.
     pub(crate) fn fail(&self, error: &io::Error) {
+        // Only the first of several threads reports the failure.
         if !self.failed.swap(true, Ordering::AcqRel) {
-            // An error here is ignored: the first error is the one to report.
+            // The page cache may hold writes that never reach the disk, so the next start must not rely on it. An error here is ignored: the first error is the one to report.
             let _ = session::forget(&self.disk, &self.path);
             tracing::error!(dir = %self.path.display(), %error,
                 "the log directory failed after an I/O error; nothing is written to it until the next start");
@@ -258,10 +259,13 @@ impl LogDir {
     /// has left are removed.
     pub fn begin_session(&self) -> io::Result<LastStop> {
         let last = self.last_use()?;
+        // Before `session::begin`, whose sync of the directory makes the removal durable.
         self.watch(self.closed.read_and_remove(&self.disk, &self.path))?;
+        // Only a clean stop of Ottla leaves the logs as the descriptions say.
         if last.stop != LastStop::Clean || last.is_foreign {
             self.closed.clear();
         }
+        // The copies would win over the checkpoints, which the other program has changed since.
         if last.is_foreign {
             let copies = [&self.log_start_offsets, &self.compacted];
             self.watch(copies.into_iter().try_for_each(|file| file.remove_copy(&self.disk, &self.path)))?;
@@ -342,6 +346,7 @@ impl LogDir {
         if let Some(name) = lock(&self.unopened).first() {
             return Err(io::Error::other(format!("the log {name} could not be opened, so this is no clean stop")));
         }
+        // The mark comes last: a start that finds it trusts everything that was written before.
         self.write_checkpoints()?;
         self.write_closed_logs();
         self.watch(session::mark_clean(&self.disk, &self.path, self.broker_epoch.load(Ordering::Acquire)))

@@ -43,12 +43,14 @@ impl PositionCell {
     /// Returns the position that was stored last.
     pub fn load(&self) -> LogPosition {
         loop {
+            // Pairs with the last store in `store`: the fields, and the writes to files before them, are at least this new.
             let before = self.version.load(Ordering::Acquire);
             let end = LogPosition {
                 offset: Offset(self.offset.load(Ordering::Relaxed)),
                 segment: Offset(self.segment.load(Ordering::Relaxed)),
                 position: self.position.load(Ordering::Relaxed),
             };
+            // Pairs with the fence in `store`: if a field came from a later store, the version below has changed, too.
             fence(Ordering::Acquire);
             if before.is_multiple_of(2) && self.version.load(Ordering::Relaxed) == before {
                 return end;
@@ -60,12 +62,15 @@ impl PositionCell {
     /// Stores a new position for all threads that load it. Stores must not overlap: the owner of the [`crate::Log`] or a lock
     /// ensures that.
     pub fn store(&self, end: LogPosition) {
+        // Relaxed is enough, because stores never overlap.
         let version = self.version.load(Ordering::Relaxed);
         self.version.store(version + 1, Ordering::Relaxed);
+        // No reader may see a new field without the odd version.
         fence(Ordering::Release);
         self.offset.store(end.offset.0, Ordering::Relaxed);
         self.segment.store(end.segment.0, Ordering::Relaxed);
         self.position.store(end.position, Ordering::Relaxed);
+        // Publishes the fields, and everything that this thread has done before.
         self.version.store(version + 2, Ordering::Release);
     }
 }

@@ -106,6 +106,7 @@ impl LeaderEpochs {
         let floor = after.checked_sub(1).map(|index| self.0[index].epoch);
         match self.0.get(after) {
             Some(next) => Some((floor.unwrap_or(epoch), next.start_offset)),
+            // Only the latest epoch ends with the log. For a newer one Kafka has no answer either.
             None => floor.filter(|floor| *floor == epoch).map(|floor| (floor, log_end_offset)),
         }
     }

@@ -81,6 +81,7 @@ pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) 
     }
     let mut temporary = path.to_owned();
     temporary.as_mut_os_string().push(".tmp");
+    // A new file is cheaper: the kernel writes a truncated file back when it is closed.
     let file = match disk.open(&temporary, Open::CreateNew) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             let file = disk.open(&temporary, Open::ReadWrite)?;
@@ -90,6 +91,7 @@ pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) 
         file => file?,
     };
     file.write_all_at(bytes, 0)?;
+    // Atomic for the next process, but without a sync the name may reach the disk before the bytes.
     disk.rename(&temporary, path)
 }
 

@@ -136,6 +136,7 @@ impl<E: Entry> Index<E> {
     }
 
     pub(crate) fn count(&self) -> u32 {
+        // Pairs with the store in `append`: all counted entries are in the file.
         self.count.load(Ordering::Acquire)
     }
 
@@ -150,10 +151,12 @@ impl<E: Entry> Index<E> {
         if entries.is_empty() {
             return Ok(());
         }
+        // Relaxed is enough, because only this thread stores the count.
         let count = self.count.load(Ordering::Relaxed);
         let mut bytes = Encoded::with_capacity(entries.len() * E::LEN);
         entries.iter().for_each(|entry| entry.encode(&mut bytes));
         self.file.file()?.write_all_at(&bytes, u64::from(count) * E::LEN as u64)?;
+        // After the write, so that no search reads an entry that isn't there yet.
         self.count.store(count + entries.len() as u32, Ordering::Release);
         Ok(())
     }
@@ -166,6 +169,7 @@ impl<E: Entry> Index<E> {
 
     /// Replaces all entries of the index by `entries`. No search may run at the same time.
     pub(crate) fn replace(&self, entries: &[E]) -> io::Result<()> {
+        // The count falls first, so that an error leaves no counted entry that the file lacks.
         self.count.store(0, Ordering::Release);
         self.file.create()?.set_len(0)?;
         self.append(entries)

@@ -44,6 +44,7 @@ impl Indexer {
         if header.max_timestamp > self.largest.timestamp && header.record_count > 0 {
             self.largest = TimeEntry { timestamp: header.max_timestamp, relative_offset };
         }
+        // As in Kafka, the bytes before the batch decide, so the first batch of a segment never gets an entry.
         let is_due = self.unindexed_bytes > self.interval_bytes;
         self.unindexed_bytes = if is_due { 0 } else { self.unindexed_bytes };
         self.unindexed_bytes = self.unindexed_bytes.saturating_add(header.total_len() as u32);

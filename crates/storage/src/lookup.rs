@@ -44,6 +44,7 @@ impl Segment {
         // belongs to the batch that begins at `offset`.
         let above = above.filter(|_| below.is_some_and(|below| i64::from(below.relative_offset) + 1 == relative));
         for entry in [above, below].into_iter().flatten() {
+            // The index is only a cache, so an entry counts only if the batch at its position agrees with it.
             let mut scan = self.scan_with(entry.position, end, mode);
             if self.batch_of(entry, &mut scan)?.is_some_and(|batch| batch.header.base_offset <= offset) {
                 return Ok(scan.again_from(entry.position));

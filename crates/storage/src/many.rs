@@ -68,6 +68,7 @@ impl LogDir {
         };
         let opened = side_by_side(wanted.iter().collect(), threads, open);
         let logs = self.finish(opened, wanted.iter().map(|(name, config)| (name.as_str(), config)));
+        // A log that is opened later may have changed since it was described.
         self.forget_closed_logs();
         if !self.is_trusted() && logs.iter().all(Result::is_ok) && self.are_all(wanted).unwrap_or(false) {
             // Without the session file only the next start takes longer.
@@ -125,6 +126,7 @@ impl LogDir {
                 self.note_opened(name, false);
                 return Err(OpenError::Failed(LogDirFailed));
             }
+            // Only after the sync, because a recovery point promises that everything below it is on disk.
             self.note_recovery_point(name, recovered.recovery_point())?;
             Ok(Log::new(self, Arc::clone(config), recovered))
         };
@@ -147,6 +149,7 @@ impl LogDir {
         if self.syncs_each(wanted.len()) {
             return wanted.into_iter().map(|new| Log::create(self, &new.name, new.topic_id, new.config)).collect();
         }
+        // First, so that no crash leaves a new log with the offsets of an earlier one of its name.
         if let Err(error) = self.forget(wanted.iter().map(|new| new.name.as_str())) {
             return wanted.iter().map(|_| Err(OpenError::Io(same(&error)))).collect();
         }
@@ -166,6 +169,7 @@ impl LogDir {
             Ok::<_, CloseError>(log)
         };
         let finished = side_by_side(logs, threads, finish);
+        // One sync for all logs. No recovery point may rise before it.
         let synced = self.watch_sync(self.sync_filesystem());
         if synced.is_err() {
             return finished.iter().map(|_| Err(CloseError::Failed(LogDirFailed))).collect();
@@ -185,6 +189,7 @@ impl LogDir {
     /// Deletes logs as [`Log::mark_deleted`] does, with few syncs. Returns the results in the order of `logs`.
     pub fn delete_logs(&self, logs: Vec<Log>) -> Vec<io::Result<PathBuf>> {
         let checked = self.check().map_err(io::Error::other);
+        // The checkpoints come first, so that a later log of such a name never gets these offsets.
         if let Err(error) = checked.and_then(|()| self.forget_deleted(logs.iter().map(Log::name))) {
             return logs.iter().map(|_| Err(same(&error))).collect();
         }
@@ -197,6 +202,7 @@ impl LogDir {
             self.rename_deleted(log.name()).inspect(|dir| log.files().moved_to(dir))
         };
         let renamed: Vec<_> = logs.into_iter().map(rename).collect();
+        // One sync makes all new names durable. No deletion is reported before it.
         match self.watch_sync(self.disk().sync_dir(self.path())) {
             Ok(()) => renamed,
             Err(error) => renamed.iter().map(|_| Err(same(&error))).collect(),
@@ -240,6 +246,7 @@ fn same(error: &io::Error) -> io::Error {
 fn side_by_side<T: Send, R: Send>(items: Vec<T>, threads: usize, work: impl Fn(T) -> R + Sync) -> Vec<R> {
     let helpers = threads.min(items.len()).saturating_sub(1);
     let left = Mutex::new(items.into_iter().enumerate());
+    // The lock is released before the work begins.
     let next = || left.lock().unwrap_or_else(PoisonError::into_inner).next();
     let run = || {
         let mut done = Vec::new();

@@ -78,6 +78,7 @@ impl FutureLog {
         }
         to.watch(to.disk().create_dir_all(&path))?;
         let (copied, sealed, beside) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        // The copy takes sealed segments once, so no compaction may replace them until it is done.
         let pause = CompactionPause::of(reader.shared());
         Ok(FutureLog {
             from: Arc::clone(from),
@@ -100,6 +101,7 @@ impl FutureLog {
     /// `StorageFull` if the copy would use disk space that appends must leave free, `Interrupted` once `is_wanted` returns
     /// `false`.
     pub fn catch_up(&mut self, is_wanted: &dyn Fn() -> bool) -> io::Result<Option<u64>> {
+        // The end is loaded first: the writer publishes a segment before an end in it, so the list has that segment.
         let (end, list) = (self.reader.end(), self.reader.segment_list());
         self.retire_below(list.all()[0].base_offset)?;
         let (mut bytes, mut sealed) = (0, BTreeSet::new());
@@ -113,6 +115,7 @@ impl FutureLog {
                 Err(error) if error.kind() == io::ErrorKind::NotFound && segment.is_given_up() => return Ok(None),
                 log => log?,
             };
+            // The file of the active segment may have bytes behind the end that an append will still undo.
             let len = if is_sealed { log.len()? } else { u64::from(end.position) };
             bytes += self.copy_batches(segment.base_offset, &log, len, is_wanted)?;
             if is_sealed {
@@ -122,6 +125,7 @@ impl FutureLog {
         let is_sealed = |name: &str| {
             name.get(..20).and_then(|digits| digits.parse().ok()).is_some_and(|base| sealed.contains(&Offset(base)))
         };
+        // Indexes and snapshots are final only when their segment is sealed.
         if !sealed.is_empty() {
             self.copy_beside(&is_sealed)?;
         }
@@ -146,11 +150,13 @@ impl FutureLog {
         let settled = log.settle().map_err(io::Error::other);
         // If the log could not be made durable and stays where it is, it must not count as durable.
         let stop = if settled.is_ok() { LastStop::Clean } else { LastStop::ProcessCrash };
+        // The copy gets the name of the log only when all of it is durable, and the original keeps its name until then.
         let placed = settled.and_then(|()| self.complete()).and_then(|()| self.take_name());
         match placed.and_then(|()| self.open(&self.to, config, LastStop::Clean).map_err(io::Error::other)) {
             Ok(moved) => MoveResult { log: Ok(moved), error: None, set_aside: self.set_aside(log) },
             Err(error) => {
                 drop(log);
+                // The copy must lose the name before the original takes appends again, or a start could choose the copy.
                 let given_back = self.give_back();
                 let set_aside = given_back.as_ref().ok().cloned().flatten();
                 let log = given_back.and_then(|_| self.open(&self.from, config, stop));
@@ -180,6 +186,7 @@ impl FutureLog {
         self.from.check().and(self.to.check()).map_err(io::Error::other)?;
         self.catch_up(&|| true)?.ok_or_else(|| io::Error::other("a segment was removed while it was copied"))?;
         self.copy_beside(&|_| true)?;
+        // The mark is inside the copy before that is renamed, so a crash never leaves two logs without a mark.
         self.write(MOVED, COPIED)?;
         self.to.watch_sync(self.to.disk().sync_dir(&self.path))?;
         let (start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
@@ -191,6 +198,7 @@ impl FutureLog {
             self.to.note_compacted_to(&self.name, compacted_to)?;
         }
         self.to.note_recovery_point(&self.name, end)?;
+        // Before the rename: a start that finds the log here needs its log start offset.
         self.to.write_checkpoints()
     }
 
@@ -223,6 +231,7 @@ impl FutureLog {
             }
             log.mark_deleted()
         });
+        // The mark goes last, because it decides between the two logs as long as both have the name.
         match deleted.and_then(|path| self.to.forget_move(&self.name).map(|()| path)) {
             Ok(path) => Some(path),
             Err(error) => {

@@ -151,6 +151,7 @@ impl OpenFiles {
         let opened = Arc::new(opened);
         let closed;
         let mut queues = self.lock();
+        // The file was opened without the lock, so another thread may have been faster.
         if let Some(file) = slot.file.load_full() {
             return file;
         }
@@ -162,6 +163,7 @@ impl OpenFiles {
             queues.of(slot.kind).push_back(Arc::downgrade(slot));
         }
         self.sweep(&mut queues);
+        // Closing a file is a system call that may block, so it happens after the lock is released.
         drop(queues);
         drop(closed);
         opened
@@ -255,7 +257,6 @@ impl LogFiles {
         self.dir.file_name().and_then(OsStr::to_str).expect("the last part of the path is the name, which is UTF-8")
     }
 
-    /// Returns whether the log was deleted.
     pub(crate) fn is_deleted(&self) -> bool {
         self.is_deleted.load(Ordering::SeqCst)
     }
@@ -357,6 +358,7 @@ impl LazyFile {
             let opened = self.0.open(|path| self.0.log.open_files.open(path, how))?;
             return Ok(self.0.log.open_files.install(&self.0, opened.counting_misses(&self.0.log.misses)));
         };
+        // A store on each use would move the cache line between the cores that read this file.
         if !self.0.is_used.load(Ordering::Relaxed) {
             self.0.is_used.store(true, Ordering::Relaxed);
         }
@@ -382,7 +384,6 @@ impl LazyFile {
         files::path(&self.0.log.dir, self.0.base_offset, extension)
     }
 
-    /// Returns the filesystem of the file.
     pub(crate) fn disk(&self) -> &Disk {
         self.0.log.disk()
     }
@@ -414,6 +415,7 @@ impl FileSlot {
     /// have got the name.
     fn open(&self, open: impl Fn(&Path) -> io::Result<File>) -> io::Result<File> {
         loop {
+            // The flags are set before a rename and read again after the open, all with `SeqCst`. If they are unchanged, the name still belonged to this file.
             let (dir, is_retired) = (self.log.present_dir(), self.is_retired.load(Ordering::SeqCst));
             let mut path = files::path(dir.ok_or(io::ErrorKind::NotFound)?, self.base_offset, self.kind.extension());
             if is_retired {

@@ -165,6 +165,7 @@ impl Producers {
     pub(crate) fn check(&self, header: &BatchHeader) -> SequenceCheck {
         match self.0.get(&header.producer_id) {
             Some(producer) if !header.attributes.is_control() => producer.check(header),
+            // Kafka accepts any sequence number from a producer that the log doesn't know (KIP-360), and markers have none.
             _ => SequenceCheck::Next,
         }
     }
@@ -179,6 +180,7 @@ impl Producers {
             return Err(StaleEnd::Epoch { producer_id, epoch, current });
         }
         let (epoch, current) = (end.marker.coordinator_epoch, producer.coordinator_epoch);
+        // A coordinator that has been replaced must not end the transactions of its successor.
         if epoch < current { Err(StaleEnd::Coordinator { epoch, current }) } else { Ok(()) }
     }
 
@@ -216,6 +218,7 @@ impl Producers {
             return TransactionChange::None;
         }
         let producer = self.0.entry(header.producer_id).or_insert_with(|| Producer::new(header.producer_epoch));
+        // Sequence numbers begin again in each epoch. An open transaction stays until its marker, which may have the new epoch.
         if header.producer_epoch > producer.epoch {
             let Producer { transaction_start, coordinator_epoch, .. } = *producer;
             *producer = Producer { transaction_start, coordinator_epoch, ..Producer::new(header.producer_epoch) };
@@ -263,6 +266,7 @@ impl Producers {
 
     /// Removes the producers that appended nothing for `after_ms` milliseconds, except those with an open transaction.
     pub(crate) fn expire(&mut self, now: Timestamp, after_ms: i64) {
+        // A transaction that nobody remembers would get no entry in the index when it is aborted.
         self.0.retain(|_, producer| {
             producer.transaction_start.is_some() || now.0.saturating_sub(producer.timestamp.0) < after_ms
         });
@@ -315,9 +319,11 @@ impl Producer {
         if base_sequence < 0 {
             return SequenceCheck::Next;
         }
+        // A producer begins each new epoch with sequence number 0.
         let expected = if epoch == self.epoch { self.window.next_sequence() } else { 0 };
         let appended = self.window.find(header).filter(|_| epoch == self.epoch);
         match appended {
+            // A retry gets the offset of its first attempt, although its sequence number isn't the next one.
             Some(appended) => {
                 SequenceCheck::Duplicate { base_offset: appended.base_offset(), timestamp: appended.timestamp }
             }
@@ -374,6 +380,7 @@ impl BatchWindow {
     }
 
     fn next_sequence(&self) -> i32 {
+        // The sequence number after `i32::MAX` is 0.
         self.0.last().map_or(0, |batch| batch.last_sequence.wrapping_add(1) & i32::MAX)
     }
 }

@@ -101,6 +101,7 @@ impl LogReader {
         written_before: Offset,
         upper: Offset,
     ) -> Result<Offset, ReadError> {
+        // The end is loaded first: the writer publishes a segment before an end in it, so the list has that segment.
         let end = self.end();
         let list = self.shared.segments.load();
         let upper = upper.min(end.offset);
@@ -166,6 +167,7 @@ impl LogReader {
     /// `OffsetOutOfRange` if `offset` is below the log start offset. [`ReadError::NotCached`] if the search would block on the disk
     /// and `mode` forbids that.
     pub fn position_of(&self, offset: Offset, mode: ReadMode) -> Result<LogPosition, ReadError> {
+        // The end first, then the segments, then the start. The list then has every segment between the two.
         let end = self.end();
         if offset >= end.offset {
             return Ok(end);
@@ -182,6 +184,7 @@ impl LogReader {
         for segment in list.from(offset) {
             let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(ScanError::Io);
             match scan.and_then(|scan| scan.find(offset)).map_err(|error| segment.scan_error(error)) {
+                // Somebody has removed the file. As in Kafka, the next segment takes its place.
                 Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {}
                 Err(error) => return Err(error),
                 Ok(Some(batch)) => {
@@ -219,6 +222,7 @@ impl LogReader {
         timestamp: Timestamp,
         upper: Offset,
     ) -> Result<Option<(Offset, Timestamp)>, ReadError> {
+        // The end is loaded first: the writer publishes a segment before an end in it, so the list has that segment.
         let end = self.end();
         let list = self.shared.segments.load();
         timestamps::earliest_at_or_after(list.all(), timestamp, &(self.log_start_offset()..upper), end)
@@ -227,6 +231,7 @@ impl LogReader {
     /// Returns the record below `upper` with the largest timestamp, the first one if there are several (KIP-734). Returns `None`
     /// if there are no records, or none with a timestamp.
     pub fn max_timestamp(&self, upper: Offset) -> Result<Option<(Offset, Timestamp)>, ReadError> {
+        // The end is loaded first, so that the list has its segment.
         let end = self.end();
         let list = self.shared.segments.load();
         timestamps::largest(list.all(), &(self.log_start_offset()..upper), end)
@@ -281,6 +286,7 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
     let scan = hinted.map_or_else(|| segment.scan_for(from, end, mode), Ok);
     let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
     match scan.map_err(ScanError::Io).and_then(|scan| scan.find(from)).map_err(|error| segment.scan_error(error))? {
+        // The offset lay in the damaged bytes. The next batch would hide from the consumer that records are lost.
         Some(first) if first.after_damage && first.header.base_offset > from => corrupt(first.position),
         Some(first) => Ok(Some(first)),
         None => match segment.damage().last() {
@@ -293,6 +299,7 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
 /// Returns an iterator over the segment's batches from the position of `hint` on, if a batch with the hint's offset is still
 /// there. Any error gives `None`: the search without a hint meets it again.
 fn scan_from<'a>(segment: &'a Segment, hint: &LogPosition, from: Offset, end: u32, mode: ReadMode) -> Option<Scan<'a>> {
+    // A compaction has moved the batches, so a position from before means nothing.
     if segment.is_compacted() || hint.segment != segment.base_offset || hint.offset > from || hint.position >= end {
         return None;
     }
@@ -304,10 +311,12 @@ fn scan_from<'a>(segment: &'a Segment, hint: &LogPosition, from: Offset, end: u3
 fn slice(segment: &Segment, first: &LocatedBatch, end: u32, options: &ReadOptions) -> io::Result<Option<FileSlice>> {
     let first_len = first.header.total_len() as u32;
     let max_bytes = match options.max_bytes {
+        // A consumer must get past a batch that is larger than its limit (KIP-74).
         small if small < first_len && options.at_least_one_batch => first_len,
         small if small < first_len => return Ok(None),
         enough => enough,
     };
+    // The bytes are sent unseen, so the slice must end before any known damage.
     let damaged_from = segment.damage().iter().map(|damage| damage.position).find(|at| *at > first.position);
     let end = damaged_from.map_or(end, |at| end.min(at));
     let len = max_bytes.min(end - first.position);

@@ -105,6 +105,7 @@ fn try_open(
 ) -> Result<Recovered, OpenError> {
     let path = dir.path().join(name);
     let start = dir.log_start_offset(name)?;
+    // Kafka's checkpoint has no checksum, so the offset may be garbage.
     let start = if start <= START_MAX { start } else { Offset(0) };
     let files = LogFiles::new(dir.open_files(), &path);
     let recovery_point = dir.recovery_point(name)?;
@@ -116,6 +117,7 @@ fn try_open(
     if stop == LastStop::Clean
         && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed::resume(opening, closed))
     {
+        // Before the log can take an append, which a log of this name in a missing directory would lack.
         dir.claim_if_asked(name)?;
         dir.note_recovery_point(name, recovered.recovery_point())?;
         return Ok(recovered);
@@ -128,6 +130,7 @@ fn try_open(
     dir.claim_if_asked(name)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());
+    // With `Syncs::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its sync.
     if syncs == Syncs::PerFile {
         dir.note_recovery_point(name, recovered.recovery_point())?;
     }
@@ -162,6 +165,7 @@ impl OpeningLog<'_> {
             && let Some(point) = recovery_point
         {
             let recovered = OpeningLog { syncs: Syncs::Deferred, ..self }.open(stop, point)?;
+            // A recovery point above the end means that synced records are missing. The log is then opened again, with syncs.
             if point <= recovered.next_offset {
                 return Ok(Recovered { durability: Durability::Below(point), ..recovered });
             }
@@ -171,20 +175,24 @@ impl OpeningLog<'_> {
 
     fn open(self, stop: LastStop, recovery_point: Offset) -> io::Result<Recovered> {
         let mut listing = Listing::read(self)?;
+        // First, because a finished compaction replaces segments that the other steps would read.
         if unfinished::settle(self, &listing)? {
             listing = Listing::read(self)?;
         }
         if self.dir.has_foreign_logs() {
+            // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
             let closed = if stop == LastStop::Clean { listing.logs.last().copied() } else { None };
             gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             listing = Listing::read(self)?;
         }
+        // If the files contradict the mark of a clean stop, the log is recovered like any other.
         if stop == LastStop::Clean
             && let Some(recovered) = self.open_clean(&listing)?
         {
             return Ok(Recovered { durability: Durability::Closed, ..recovered });
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
+        // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.
         if stop != LastStop::ProcessCrash {
             let durable = if self.syncs == Syncs::PerFile { Durable::Yes } else { Durable::No };
             AppendTimes::truncate_file(self.disk(), self.path, recovered.next_offset, durable)?;
@@ -225,6 +233,7 @@ impl OpeningLog<'_> {
             Ok(recovered) => return Ok(recovered),
             Err(gap) => gap,
         };
+        // The search begins with the last segment, so an earlier one may have another gap.
         loop {
             gap::cut(self, &gap)?;
             match self.recover_up_to_gap(&Listing::read(self)?, stop, recovery_point)? {
@@ -241,6 +250,7 @@ impl OpeningLog<'_> {
         recovery_point: Offset,
     ) -> io::Result<Result<Recovered, Gap>> {
         let is_process = stop == LastStop::ProcessCrash;
+        // Index entries are written after their batches, but only the page cache keeps that order.
         let trusted = if is_process { Trusted::Indexed } else { Trusted::Below(recovery_point) };
         let logs = last::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
         let Some((last_base, sealed)) = logs.split_last() else {
@@ -248,6 +258,7 @@ impl OpeningLog<'_> {
         };
         // Everything was synced before a compaction began.
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
+        // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastStop::PowerFailure && self.has_recovery_point;
         let crash = CrashState { recovery_point, may_have_gaps };
         let last = match last::verify(self, listing, *last_base, trusted, &crash)? {
@@ -268,11 +279,13 @@ impl OpeningLog<'_> {
                     Err(gap) => return Ok(Err(gap)),
                 },
             };
+            // What recovery has read may be in the page cache only, and a second crash must not take it back.
             if *next > recovery_point {
                 self.sync_data(&*segment.log()?)?;
             }
             segments.push(Arc::new(segment));
         }
+        // A power failure took records that were deleted anyway. Their offsets must not be assigned again.
         if last.next_offset < self.start {
             last.segment.seal(last.size);
             segments.push(Arc::new(last.segment));

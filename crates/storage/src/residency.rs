@@ -120,6 +120,7 @@ impl CachedBytes {
 
 /// Returns the position in a partly cached file from which on all bytes up to `len` are in the page cache, exact to one page.
 fn tail_start(file: &File, len: u32) -> u32 {
+    // The kernel only counts pages in a range, so the last missing one is found by halving.
     let (mut missing, mut cached) = (0, len);
     while cached - missing > PAGE {
         let middle = missing + (cached - missing) / 2;

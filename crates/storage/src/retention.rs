@@ -46,6 +46,7 @@ impl RetentionCutoff {
         let mut start = log.start;
         for segment in segments {
             let SegmentAge { end, youngest } = segment?;
+            // Only the start of a log expires, so the first segment that stays keeps all later ones.
             if end > log.end || youngest.is_none_or(|youngest| youngest >= self.time) {
                 break;
             }
@@ -77,6 +78,7 @@ pub(crate) fn by_size(
     let mut start = segments[0].base_offset;
     let ends = segments[1..].iter().map(|next| next.base_offset).chain([end]);
     for (size, end) in sizes().zip(ends) {
+        // As in Kafka, a segment goes only if the rest is still at least `retention.bytes`.
         if surplus == 0 || size > surplus || end > upper {
             break;
         }

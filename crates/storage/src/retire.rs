@@ -51,12 +51,14 @@ pub(crate) fn retire_keeping(
     keep: Option<&Keep>,
 ) -> io::Result<Vec<PathBuf>> {
     let segments = files_on(disk, dir, range)?;
+    // Segments leave from one end only, so that a crash at any point leaves a log without a hole.
     let in_order: Vec<_> = match range {
         RetiredRange::Below(_) => segments.into_iter().collect(),
         RetiredRange::From(_) => segments.into_iter().rev().collect(),
     };
     let mut retired = Vec::new();
     for (index, (offset, extensions)) in in_order.iter().enumerate() {
+        // Without this sync a power failure could keep a later rename and lose an earlier one.
         if index > 0 {
             disk.sync_dir(dir)?;
         }

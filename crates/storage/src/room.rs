@@ -53,6 +53,7 @@ impl Room {
 
     /// Notes that an append was refused for want of room, so that the disk counts as full.
     pub(crate) fn note_full(&self, dir: &Path) {
+        // Relaxed is enough: the flag guards no other data, and each append checks the free space itself.
         if !self.is_full.swap(true, Ordering::Relaxed) {
             tracing::warn!(dir = %dir.display(), "the disk is full: appends are refused until there is room");
         }
@@ -61,6 +62,7 @@ impl Room {
     /// Notes that the filesystem has `available` free bytes. If these are at least the reserve and 16 MiB more, the disk no
     /// longer counts as full, and appends are accepted.
     pub(crate) fn note_available(&self, dir: &Path, available: u64) {
+        // Without the margin the state would change with each segment that is written or removed.
         let is_enough = available >= self.reserve_bytes.saturating_add(HYSTERESIS_BYTES);
         if is_enough && self.is_full() && self.is_full.swap(false, Ordering::Relaxed) {
             tracing::info!(dir = %dir.display(), available, "the disk has room again: appends are accepted");

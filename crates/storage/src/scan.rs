@@ -133,6 +133,7 @@ impl<'a> Scan<'a> {
             && (self.position - self.buffered_from) as usize + HEADER_LEN <= self.buffered_len;
         if !is_buffered {
             let len = BUFFER_LEN.min((self.end - self.position) as usize);
+            // A failed read leaves the buffer partly overwritten.
             self.buffered_len = 0;
             let buffer = &mut self.buffer[..len];
             self.segment.read_log(buffer, u64::from(self.position), self.mode)?;

@@ -117,9 +117,11 @@ impl Scrub {
     /// # Errors
     /// The segment is as before after any error. After an error of a write the log directory has failed.
     pub fn repair(&self, base_offset: Offset, run: &RepairRun<'_>) -> Result<PathBuf, RepairError> {
+        // Records that are not committed may differ between the replicas.
         let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
         let (segment, end) = found.ok_or(RepairError::GivenUp)?;
         let shared = self.reader.shared();
+        // Read before the survey, so that the swap notices any truncation during the repair.
         let truncations = {
             let sealed = shared.sealed();
             if self.dir.failed() || !sealed.may_compact(segment.files()) {
@@ -127,6 +129,7 @@ impl Scrub {
             }
             sealed.truncations
         };
+        // The result of the check may be old, and the damage may have grown.
         let survey = self.survey(&segment, end, run.pace)?.ok_or(RepairError::GivenUp)?;
         let Scrub { reader, dir, config, last_batches, epochs } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
@@ -172,7 +175,9 @@ impl Scrub {
             tracing::warn!(log = self.reader.log_name(), %error, "the list of damaged bytes could not be stored for the next start");
         }
         let (shared, replaced) = (self.reader.shared(), std::slice::from_ref(segment));
+        // Readers use the damage of a segment without a lock, so a new segment value replaces the old one.
         let marked = Arc::new(segment.with_other_damage(damage));
+        // Held until the list is replaced, so that no compaction or retention takes the segment in between.
         let sealed = shared.sealed();
         if !sealed.may_compact(segment.files()) || shared.segments.load().replacing(replaced, &marked).is_none() {
             return false;

@@ -77,6 +77,7 @@ impl Segment {
     pub(crate) fn create(files: &Arc<LogFiles>, base_offset: Offset) -> io::Result<Segment> {
         let segment = Segment::open(files, base_offset)?;
         let log = segment.log.create()?;
+        // An append that was undone, or a crash, may have left files of this name.
         if !log.is_empty()? {
             log.set_len(0)?;
         }

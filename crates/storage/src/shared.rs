@@ -86,6 +86,7 @@ impl SharedLog {
     /// segment.
     pub(crate) fn begin_durable_at(&self, recovery_point: Offset) {
         let list = self.segments.load();
+        // A recovery point has no position. The start of its segment is on disk as well, and needs no read.
         let after = list.all().partition_point(|segment| segment.base_offset <= recovery_point);
         let base = list.all()[after.saturating_sub(1)].base_offset;
         self.durable_end.store(LogPosition { offset: base, segment: base, position: 0 });
@@ -126,6 +127,7 @@ impl SegmentList {
 
     /// Returns a copy of the list with `segment` in place of those in `replaced`, or `None` if one of these is not in the list any more.
     pub(crate) fn replacing(&self, replaced: &[Arc<Segment>], segment: &Arc<Segment>) -> Option<SegmentList> {
+        // Compared by identity, because a truncation or a compaction puts another segment at the same base offset.
         let at = self.segments.iter().position(|one| Arc::ptr_eq(one, &replaced[0]))?;
         let end = at + replaced.len();
         let are_there = self.segments.get(at..end)?.iter().zip(replaced).all(|(one, other)| Arc::ptr_eq(one, other));

@@ -61,6 +61,7 @@ pub(crate) fn largest(
         let beats =
             |(_, best): (_, LargestTimestamp)| largest.is_some_and(|largest| largest.timestamp > best.timestamp);
         if let Some(largest) = largest
+            // Only a larger timestamp wins, so that the first of equal ones is returned (KIP-734).
             && best.is_none_or(beats)
         {
             best = Some((segment, largest));
@@ -181,6 +182,7 @@ fn earliest_in(
     let start = start_where(segment, range.start, end, |entry_timestamp, _| entry_timestamp < timestamp)?;
     let mut scan = segment.scan(start, end);
     while let Some(batch) = next_in(&mut scan, range)? {
+        // The header may claim a larger timestamp than any record in `range` has, so the search may go on.
         if batch.header.max_timestamp >= timestamp
             && let Some(found) = first_record(segment, &batch, timestamp, range)?
         {
@@ -291,6 +293,7 @@ fn start_where(
         segment.time_index.last_two_where(|entry| is_before(entry.timestamp, offset_of(entry.relative_offset)))?;
     let Some(entries) = entries else { return Ok(by_offset) };
     let mut by_time = u32::MAX;
+    // The earlier one of two entries counts, so that one damaged entry can't skip the result.
     for entry in entries {
         by_time = by_time.min(indexed_batch(segment, entry, end)?.unwrap_or(0));
     }
@@ -370,7 +373,7 @@ fn each_record(
     let Some(view) = Batch::parse(&bytes).ok().filter(Batch::crc_ok) else { return Ok(false) };
     let mut scratch = Vec::new();
     // Producers may store batches that shrink by any ratio. The size bounds the memory.
-    let limits = Limits { max_ratio: usize::MAX, ..Limits::default() };
+    let limits = Limits::any_ratio();
     let Ok(records) = view.records(&limits, &mut scratch) else { return Ok(false) };
     for record in records {
         match record {

@@ -58,6 +58,7 @@ impl Cache {
                 let covered = self.take_covered(*inode);
                 covered.iter().for_each(|change| self.durable.apply(change));
             }
+            // Linux marks the pages as clean after a failed write-back, so no later sync writes them.
             Op::FailedSync(inode) => drop(self.take_covered(*inode)),
             Op::SyncAll => {
                 let covered = std::mem::take(&mut self.pending);

@@ -40,6 +40,7 @@ impl Subset {
         for (index, change) in pending.iter().enumerate() {
             let survival = rule.survival_of(index, change);
             naming_lost |= change.is_naming() && survival == Survival::Lost;
+            // A journal commits changes of names in order, so nothing behind a lost one survives.
             if !(in_order && change.is_naming() && naming_lost) {
                 rule.keep(change, survival, &mut survivors);
             }
@@ -114,6 +115,7 @@ impl SurvivalRule {
         }
         let mut start = 0;
         while start < write.bytes.len() {
+            // Sectors are aligned in the file, not in the write.
             let sector_left = SECTOR_BYTES - ((write.position + start as u64) % SECTOR_BYTES as u64) as usize;
             let end = (start + sector_left).min(write.bytes.len());
             if self.rng.below(2) == 0 {

@@ -158,6 +158,7 @@ impl Frame {
         if size & NOT_COMPRESSED != 0 {
             copy(block, self.max_block_len, output)?;
         } else {
+            // A linked block may refer to the 64 KiB before it, but only within its frame.
             let window = if self.blocks_are_linked { self.len.min(WINDOW_LEN as u64) as usize } else { 0 };
             decompress_block(block, self.max_block_len, window, output)?;
         }
@@ -221,6 +222,7 @@ fn decompress_block(
     window: usize,
     output: &mut Output<'_>,
 ) -> Result<(), CodecError> {
+    // The frame may claim blocks of 4 MiB. The bytes that are really there bound the memory.
     let block_room = max_block_len.min(block.len().saturating_mul(MAX_RATIO));
     let room = block_room.min(output.left());
     let (before, after) = output.split(room);
@@ -233,6 +235,7 @@ fn decompress_block(
             output.len += len;
             Ok(())
         }
+        // The limit has made the room smaller than the block may need, so the block isn't known to be damaged.
         Err(DecompressError::OutputTooSmall { .. }) if room < block_room => Err(too_large(output)),
         Err(error) => Err(corrupt(error)),
     }

@@ -69,8 +69,10 @@ impl<'a> Stream<'a> {
     pub(crate) fn more(&mut self) -> Result<bool, CodecError> {
         self.make_room();
         let before = self.end;
+        // The limit counts all pieces together, although the buffer holds only the last ones.
         let mut output = Output { bytes: &mut self.bytes, len: before, allowed: before + self.left };
         let mut is_over = false;
+        // An empty block or the end of a frame gives no bytes, and isn't the end of the input.
         while !is_over && output.len == before {
             is_over = !self.source.more(&mut output).map_err(|error| match error {
                 CodecError::TooLarge { .. } => CodecError::TooLarge { codec: self.codec, allowed: self.allowed },

@@ -46,6 +46,7 @@ impl BorrowedDecoder {
             Some(decoder) => decoder,
             None => Decoder::new().map_err(corrupt)?,
         };
+        // An error may have left the decoder within a frame.
         decoder.reinit().map_err(corrupt)?;
         decoder.set_parameter(DParameter::WindowLogMax(ZSTD_WINDOW_LOG_MAX)).map_err(corrupt)?;
         Ok(BorrowedDecoder { decoder: Some(decoder), len: 0 })
@@ -99,6 +100,7 @@ fn decompress_frames(
         }
         match (source.pos() == input.len(), missing) {
             (true, 0) => return Ok(()),
+            // The decoder has room and no input, and still misses bytes.
             (true, _) if !is_full => return Err(corrupt("it ends within a frame")),
             _ => room = out.len(),
         }

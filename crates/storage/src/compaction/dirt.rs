@@ -62,6 +62,7 @@ impl LogReader {
         let start = compacted_to.filter(|offset| (log_start..=end.offset).contains(offset)).unwrap_or(log_start);
         let segments = list.from(log_start);
         let (active, sealed) = segments.split_last().expect("a log has a segment");
+        // A record may replace earlier ones only if neither a truncation nor a power failure can take it back.
         let limit = stable.min(self.durable_end().offset).min(active.base_offset);
         let ends = segments[1..].iter().map(|next| next.base_offset);
         let mut part = DirtyPart { start, end: log_start, clean_bytes: 0, dirty_bytes: 0, overdue_ms: 0 };

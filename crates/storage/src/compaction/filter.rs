@@ -29,7 +29,6 @@ pub(crate) enum Verdict {
     Drop,
 }
 
-/// The parts of a record on which the decision about it depends.
 struct FoundRecord {
     offset: Offset,
     /// The hash of the key; `None` without a key.
@@ -75,9 +74,11 @@ impl Filter<'_> {
         let is_needed = !self.transactions.see_control(batch)?;
         match header.delete_horizon() {
             _ if header.record_count == 0 => Ok(self.without_records(header)),
+            // Consumers need the marker as long as the log has a batch of its transaction.
             _ if is_needed => Ok(Verdict::Keep),
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
             Some(_) => Ok(Verdict::Keep),
+            // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the marker.
             None => {
                 let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
                 let all = vec![true; header.record_count as usize];

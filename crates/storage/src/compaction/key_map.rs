@@ -38,6 +38,7 @@ impl KeyMap {
         let load_factor = limits.load_factor.clamp(0.01, 0.99);
         let wanted = (records as f64 / load_factor).ceil() as usize;
         let slots = (limits.bytes / SLOT_BYTES).min(wanted.saturating_add(1)).max(2);
+        // One slot always stays free, which ends the search in `slot_of`.
         let keys_max = ((slots as f64 * load_factor) as usize).clamp(1, slots - 1);
         KeyMap { slots: vec![[0; 3]; slots], keys: 0, keys_max, hasher: SipHasher24::new_with_key(secret) }
     }

@@ -102,11 +102,13 @@ impl<'a> Output<'a> {
     /// Creates an empty file for the segment, unless the log has lost its directory.
     fn create(&self, extension: &str) -> Result<File, CompactionError> {
         let files = self.first.files();
+        // Held until the file exists, so that no deletion or move renames the directory in between.
         let sealed = self.shared.sealed();
         if self.dir.failed() || !sealed.may_compact(files) {
             return Err(CompactionError::GivenUp);
         }
         let path = cleaned_path(files.dir(), self.first.base_offset, extension);
+        // A failed attempt may have left a longer file of this name.
         let created = self.dir.disk().open(&path, Open::Create).and_then(|file| file.set_len(0).map(|()| file));
         Ok(self.dir.watch(created)?)
     }
@@ -142,6 +144,7 @@ impl<'a> Output<'a> {
         self.write()?;
         let Some(file) = self.file.take() else { return Ok(None) };
         self.times.extend(self.indexer.time_entry());
+        // Durable before it is renamed: a start replaces the old segments by any complete `.swap` file.
         self.dir.watch_sync(file.sync_data())?;
         // Nobody has read the new file yet. Clients bring the parts that they need into the page cache.
         file.forget_cached(0, u64::from(self.len));

@@ -75,6 +75,7 @@ impl<'a> SegmentSource<'a> {
         let Some(header) = self.bytes(position, HEADER_LEN)?.first_chunk().map(BatchHeader::decode) else {
             return Err(damaged);
         };
+        // Checked before the batch is read, so that a damaged length allocates no memory.
         let is_whole = header.total_len() <= (self.len - position) as usize;
         if !is_whole || !is_plausible(&header, self.segment.base_offset) {
             return Err(damaged);

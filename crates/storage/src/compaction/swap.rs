@@ -40,19 +40,24 @@ pub(crate) fn replace(
     let (first, merged) = replaced.split_first().expect("a compacted segment replaces at least one");
     let (files, base_offset) = (first.files(), first.base_offset);
     let segment = Arc::new(Segment::compacted(files, compacted));
+    // Held until the list is replaced: retention and truncation rename the same files.
     let sealed = shared.sealed();
     let is_current = sealed.may_compact(files) && sealed.truncations == truncations && !dir.failed();
     if !is_current || shared.segments.load().replacing(replaced, &segment).is_none() {
         return Err(CompactionError::GivenUp);
     }
+    // Files are opened by name on first use. Readers of the old segments must not get the new files.
     replaced.iter().try_for_each(|segment| segment.pin_files())?;
+    // The first sync decides. A crash before it may leave the old segments; after it, the next start finishes the swap.
     let renamed = rename(dir, files.dir(), base_offset, CLEANED, SWAP)
         .and_then(|()| dir.disk().sync_dir(files.dir()))
         .and_then(|()| set_aside())
         .and_then(|()| remove(dir, files.dir(), merged))
         .and_then(|()| rename(dir, files.dir(), base_offset, SWAP, ""))
         .and_then(|()| dir.disk().sync_dir(files.dir()));
+    // A swap that stops halfway leaves files that don't match the list, so even a full disk fails the directory.
     dir.watch_sync(renamed)?;
+    // The list changes last, because the new segment opens its files under their final names.
     shared.segments.rcu(|list| {
         // Only a roll may change the list meanwhile. It adds a segment at the end.
         list.replacing(replaced, &segment).expect("no segment leaves the list while its names are locked")
@@ -92,5 +97,6 @@ fn remove(dir: &LogDir, log: &Path, merged: &[Arc<Segment>]) -> io::Result<()> {
             }
         }
     }
+    // Durable before the `.swap` file loses its suffix. Otherwise a crash could leave two segments with the same offsets.
     dir.disk().sync_dir(log)
 }

@@ -70,6 +70,7 @@ impl SeenTransactions {
         if kind != ABORT {
             return Ok(false);
         }
+        // The batches of this transaction were taken for committed ones, because no index listed the abort.
         if self.committing.remove(&header.producer_id) {
             self.unlisted_abort = Some(header.base_offset);
         }

@@ -108,6 +108,7 @@ impl LogDir {
             return Ok(Vec::new());
         }
         self.check().map_err(io::Error::other)?;
+        // The checkpoints come first, so that a later log of this name never gets the offsets of this one.
         self.forget_deleted(logs.iter().copied())?;
         let renamed = logs.iter().map(|log| self.rename_leftover(log, log, kind)).collect::<io::Result<_>>()?;
         self.watch_sync(self.disk.sync_dir(&self.path))?;
@@ -130,6 +131,7 @@ impl LogDir {
         let id = self.topic_id(from)?.or_else(|| names::id_in(from)).unwrap_or_default();
         let path = self.free_name(log, id, kind)?;
         self.watch(self.disk.rename(&self.path.join(from), &path))?;
+        // The log is gone, so it no longer stands in the way of a clean stop.
         self.note_opened(log, true);
         let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
         Ok(Leftover { kind, name })

@@ -116,6 +116,7 @@ impl OffsetsFile {
         if !state.changed {
             return Ok(());
         }
+        // `store` locks `storing` before `offsets`.
         drop(state);
         self.store(disk, dir)
     }
@@ -126,7 +127,9 @@ impl OffsetsFile {
         let mut state = lock(&self.offsets);
         let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
         let text = encode(offsets);
+        // Cleared before the write, so that a change during the write sets it again.
         state.changed = false;
+        // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
         let stored = self.replace(disk, dir, &text);
         if stored.is_err() {
@@ -163,6 +166,7 @@ impl OffsetsFile {
                 Some(copy) => files::read_if_there(disk, &dir.join(copy))?,
                 None => None,
             };
+            // The copy wins, because only it has a checksum.
             let copied = copy.as_deref().and_then(without_checksum).and_then(decode);
             let file = || files::read_if_there(disk, &dir.join(self.name));
             let offsets = match copied {

@@ -98,7 +98,9 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastUse> {
     let broker_epoch = mark.as_deref().and_then(epoch_in).unwrap_or(NO_EPOCH);
     let (is_closed, writer) = (mark.is_some(), Writer::read(session.as_deref()));
     let stop = match writer {
+        // Kafka writes and removes the mark, too, so it counts whatever the session file says.
         _ if is_closed => LastStop::Clean,
+        // The same boot and the same mount: the page cache still has every write of the dead process.
         Writer::Running(written) if cache.as_deref() == Some(written) => LastStop::ProcessCrash,
         Writer::Running(_) | Writer::TakingOver => LastStop::PowerFailure,
         Writer::Stopped(_) | Writer::Unknown => LastStop::Unknown,
@@ -126,9 +128,11 @@ pub(super) fn begin(disk: &Disk, dir: &Path, last: LastUse) -> io::Result<bool> 
     };
     // Without the session file, for which a full disk has no room, only the next start takes longer.
     let is_trusted = is_trusted.or_else(|_| forget(disk, dir).map(|()| false))?;
+    // The session file comes first. Without the mark, its `stopped` would mean that Kafka has run since.
     if last.stop == LastStop::Clean {
         disk.remove_file(&dir.join(CLEAN_SHUTDOWN))?;
     }
+    // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify nothing.
     disk.sync_dir(dir)?;
     Ok(is_trusted)
 }
@@ -156,6 +160,7 @@ pub(super) fn forget(disk: &Disk, dir: &Path) -> io::Result<()> {
 /// Writes the mark that every log was closed, by a broker with this epoch. Then tells the next start that an Ottla process did so.
 pub(super) fn mark_clean(disk: &Disk, dir: &Path, broker_epoch: i64) -> io::Result<()> {
     let text = format!(r#"{{"version":0,"brokerEpoch":{broker_epoch}}}"#);
+    // The mark comes first, because `stopped` without the mark means that Kafka has run since.
     disk.write_atomic(&dir.join(CLEAN_SHUTDOWN), text.as_bytes())?;
     note(disk, dir, &format!("{STOPPED}{broker_epoch}")).or_else(|error| match is_storage_full(&error) {
         // The old session file stays, and the next start takes the directory for Ottla's, too.

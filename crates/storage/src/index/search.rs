@@ -79,6 +79,7 @@ impl Index<OffsetEntry> {
 
     fn block(&self, block: u32, count: u32, mode: ReadMode) -> io::Result<EntryBlock> {
         let first = block * PER_BLOCK;
+        // One entry more than a block, so that the last entry of the block has its neighbour.
         let count = (count - first).min(PER_BLOCK + 1) as usize;
         let mut block = EntryBlock { bytes: [0; _], count };
         self.file.read_exact_at(&mut block.bytes[..count * LEN], u64::from(first) * LEN as u64, mode)?;

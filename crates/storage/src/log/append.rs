@@ -86,10 +86,12 @@ impl Log {
         }
         let (outcomes_before, end) = (outcomes.len(), self.next_offset);
         if let Err(error) = self.append_all(batches, epoch, now, outcomes) {
+            // Some batches may be written, and the producers know them, but no reader has seen any.
             outcomes.truncate(outcomes_before);
             let undone = self.undo_to(end, error);
             return self.refusable(undone);
         }
+        // Readers see the batches only now, when all of them are written and can't be undone.
         self.publish_appended(end, now);
         Ok(())
     }
@@ -115,6 +117,7 @@ impl Log {
     ) -> io::Result<()> {
         let rolls = !self.active.has_room_for(needed, &self.config)
             || self.active.is_full_for(0, first, base_offset, &self.config, now);
+        // A roll writes several small files. They must fit, too, before anything changes.
         if rolls {
             self.dir.take_room(needed + ROLL_BYTES)?;
         }
@@ -143,6 +146,7 @@ impl Log {
     ) -> io::Result<()> {
         let mut group = BatchGroup::default();
         for batch in batches {
+            // Each batch is checked against the state after the one before, although that isn't written yet.
             outcomes.push(match self.check(batch.header()) {
                 SequenceCheck::Next => {
                     let base_offset = self.place(batch, epoch, now, &mut group)?;
@@ -168,9 +172,11 @@ impl Log {
     ) -> io::Result<Offset> {
         let base_offset = self.next_offset;
         if self.active.is_full_for(group.len(), batch.header(), base_offset, &self.config, now) {
+            // The batches so far belong to the old segment, and the snapshot of the roll covers them.
             self.write(group, now)?;
             self.roll(now, Durable::No)?;
         }
+        // Before the batch is written: the death of the process must not leave a batch whose epoch is unknown.
         self.assign_epoch(epoch, base_offset)?;
         let end = self.active.end(base_offset);
         self.track(batch.header(), marker(batch), LogPosition { position: end.position + group.len(), ..end })?;
@@ -192,6 +198,7 @@ impl Log {
         if epoch <= self.epochs.latest() {
             return Ok(());
         }
+        // A copy, so that a failed write leaves the epochs in memory as they are in the file.
         let mut epochs = self.epochs.clone();
         epochs.assign(epoch, base_offset);
         epochs.store(self.dir.disk(), &self.path(), Durable::No)?;
@@ -210,13 +217,16 @@ impl Log {
     ///
     /// After an error no file of the new segment is left, or the next start finds an empty segment.
     pub(super) fn roll(&mut self, now: Timestamp, durable: Durable) -> io::Result<()> {
+        // Otherwise a power failure could keep the name of the next segment and take that of this one.
         self.sync_names()?;
         self.active.finish()?;
+        // Records in the next segment may be acknowledged as durable, so no power failure may leave a gap before them.
         if self.config.syncs_before_roll() {
             self.dir.watch_sync(self.active.segment().log()?.sync_data())?;
         }
         let (disk, path) = (self.dir.disk(), self.path());
         self.producers.expire(now, self.config.producer_id_expiration_ms);
+        // The segment comes last, so that the death of the process leaves no segment without its snapshot.
         let created = self
             .note_aborted()
             .and_then(|()| snapshot::store(&self.producers, disk, &path, self.next_offset, durable))
@@ -231,6 +241,7 @@ impl Log {
                 return Err(error);
             }
         };
+        // Before the next segment is published: readers take the size of every earlier segment from the seal.
         self.active.seal();
         self.unflushed.names = true;
         // A compaction may replace earlier segments at the same time.
@@ -250,6 +261,7 @@ impl Log {
         let stored = self
             .note_aborted()
             .and_then(|()| snapshot::store(&self.producers, disk, &path, self.next_offset, Durable::No));
+        // The old snapshot goes only when the new one is there.
         if stored.is_ok()
             && let Some(replaced) = self.last_snapshot.replace(self.next_offset)
         {

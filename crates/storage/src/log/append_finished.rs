@@ -68,6 +68,7 @@ impl Log {
         self.check_order(&first)?;
         let start = self.shared.log_start_offset();
         let holds_start = first.base_offset < self.next_offset;
+        // A batch is stored whole, so the log begins at the batch for now, and its start is raised again below.
         if holds_start {
             self.restart_below(first.base_offset)?;
         }
@@ -130,10 +131,12 @@ impl Log {
         let mut len = 0;
         for batch in whole_batches(batches) {
             let header = *batch.header();
+            // Durable before the batch is written. Otherwise recovery would doubt the offset of that batch.
             if header.base_offset > self.next_offset {
                 self.allow_gaps()?;
             }
             if self.active.is_full_for(len as u32, &header, header.base_offset, &self.config, now) {
+                // The batches so far belong to the old segment, and the snapshot of the roll covers them.
                 batches = self.write_first(batches, len, now)?;
                 len = 0;
                 self.roll(now, Durable::No)?;
@@ -172,6 +175,7 @@ impl Log {
     /// Begins a new segment at `offset`, so far above the end of the log that no segment could hold both. Everything before it is
     /// durable then, and so is the recovery point at `offset`. An error leaves the log as it was.
     fn skip_to(&mut self, offset: Offset, now: Timestamp) -> Result<(), AppendError> {
+        // The recovery point is about to pass the gap, so everything before the gap must be on disk.
         self.flush()?;
         let end = self.next_offset;
         if let Err(error) = self.begin_behind_gap(offset, now) {
@@ -185,10 +189,13 @@ impl Log {
         self.allow_gaps()?;
         self.next_offset = offset;
         self.roll(now, Durable::No)?;
+        // The name of the segment must be durable before a recovery point lies in it.
         self.sync_names()?;
         let end = self.active.end(offset);
+        // The end rises first, because the durable end is never above it.
         self.shared.end.store(end);
         self.publish_durable(end);
+        // Before the segment gets batches: a start ends the log at a gap between segments above the recovery point.
         self.dir.write_checkpoints()
     }
 }

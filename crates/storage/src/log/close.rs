@@ -17,6 +17,7 @@ impl Log {
     /// [`crate::LogDir::close_logs`] closes many logs with few syncs.
     pub fn close(mut self) -> Result<(), CloseError> {
         self.settle()?;
+        // After the syncs, because a recovery point promises that everything below it is on disk.
         self.note_closed()?;
         Ok(())
     }
@@ -36,6 +37,7 @@ impl Log {
 
     /// Writes all files of the log that the next start reads to the page cache, except for those that are up to date.
     pub(crate) fn finish(&mut self) -> io::Result<()> {
+        // First, so that no compaction changes files that the next log or the next start takes as they are.
         self.shared.sealed().is_closed = true;
         if self.is_as_it_was_closed() {
             return Ok(());
@@ -68,6 +70,7 @@ impl Log {
 
     fn sync_closing_state(&self) -> io::Result<()> {
         let (disk, path) = (self.dir.disk(), self.path());
+        // Flushes leave the indexes out, but a clean start doesn't verify them.
         self.active.segment().offset_index.sync()?;
         self.active.segment().time_index.sync()?;
         self.active.segment().transactions.take_unsynced()?.map_or(Ok(()), |file| file.sync_data())?;
@@ -75,6 +78,7 @@ impl Log {
         if !self.needs_no_closing_snapshot() {
             snapshot::sync(disk, &path, self.next_offset)?;
         }
+        // Last, because it makes the names of the files above durable.
         disk.sync_dir(&path)
     }
 

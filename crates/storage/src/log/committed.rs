@@ -41,6 +41,7 @@ impl Log {
         let Some(bytes) = bytes else { return Ok(Offset(0)) };
         let text = checkpoint::without_checksum(&bytes);
         let offsets = text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>));
+        // Too high an offset only keeps more records in the quarantine, too low a one would lose some.
         Ok(offsets.and_then(|offsets| offsets.first().copied()).map_or(self.next_offset, Offset))
     }
 
@@ -49,6 +50,7 @@ impl Log {
     pub fn note_may_be_committed(&mut self, end: Offset) -> io::Result<()> {
         self.dir.check().map_err(io::Error::other)?;
         let text = checkpoint::with_checksum(&checkpoint::encode([end.0].iter()));
+        // The file is renamed into place, so closing the log must sync the directory even without new records.
         self.unflushed.names = true;
         self.dir.watch(files::replace(self.dir.disk(), &self.path().join(MAY_BE_COMMITTED), &text, Durable::No))
     }

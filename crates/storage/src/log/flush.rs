@@ -38,6 +38,7 @@ impl Flush {
     /// Syncs the files of the flush. After an error the log directory has failed, and no flush is tried again.
     pub fn run(&self) -> Result<(), CloseError> {
         self.dir.check()?;
+        // A failed sync may have dropped the pages, and a second one would report success. So it fails the directory.
         self.files.iter().try_for_each(|file| self.dir.watch_sync(file.sync_data()))?;
         #[cfg(test)]
         if crate::planted::is(crate::planted::Bug::SkipDirectoryFsync) {
@@ -84,6 +85,7 @@ impl Log {
         let list = self.shared.segments.load();
         let segments = if durable.offset < end.offset { list.from(durable.offset) } else { &[] };
         let mut files: Vec<_> = segments.iter().map(|segment| segment.log()).collect::<io::Result<_>>()?;
+        // The entry of an aborted transaction must be as durable as its marker.
         for segment in segments {
             files.extend(segment.transactions.take_unsynced()?);
         }
@@ -109,19 +111,24 @@ impl Log {
     /// Ignores a flush that began before a truncation. Ignores all flushes after the log directory has failed: the kernel reports
     /// an error only once, perhaps to another thread.
     pub fn end_flush(&mut self, flush: Flush) {
+        // The kernel reports a failed write-back once, perhaps to another thread. So this flush proves nothing.
         if self.dir.failed() {
             return;
         }
+        // Other batches may have the offsets that the flush has synced.
         if flush.truncations != self.unflushed.truncations {
             return;
         }
         let end = self.active.end(self.next_offset);
+        // After a roll during the flush, the name of the new segment is still not durable.
         if flush.end.segment == end.segment {
             self.unflushed.names = false;
         }
+        // Flushes may end in another order than they began, and the durable end must not fall.
         if flush.end.offset >= self.shared.durable_end.load().offset {
             self.publish_durable(flush.end);
             let is_all = flush.end.offset == end.offset;
+            // Records that were appended during the flush are no older than the last append before it.
             self.unflushed.since = if is_all { None } else { Some(flush.last_append) };
         }
     }

@@ -92,11 +92,13 @@ impl Log {
     /// Creates the directory for old segments durably, and returns the records that it has.
     fn open_previous(&self, dir: &Path) -> io::Result<Range> {
         let (disk, end) = (self.dir.disk(), self.next_offset);
+        // An earlier copy was interrupted, and its old records reach further than those in the log.
         if let Some(range) = Range::load(disk, dir)?.filter(|range| range.end > end) {
             return Ok(range);
         }
         let range = Range { from: end, end, epoch: self.epochs.at(end + -1) };
         disk.create_dir_all(dir)?;
+        // Segments are about to move into the directory, so its name must survive a power failure.
         disk.sync_dir(&self.path())?;
         range.store(disk, dir).map(|()| range)
     }
@@ -140,6 +142,7 @@ impl Log {
         }
         let (disk, segments) = (self.dir.disk(), segments_in(self.dir.disk(), dir)?);
         for pair in segments.windows(2).take_while(|pair| pair[1].1 <= self.next_offset) {
+            // The range shrinks first, so that it never claims records that a crash has removed.
             Range { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
             disk.remove_file(&dir.join(&pair[0].0))?;
         }

@@ -53,6 +53,7 @@ impl Log {
         let (start, to) = (self.shared.log_start_offset(), to.min(self.next_offset));
         // Retention may already have passed `to` without a checkpoint that says so.
         if to > self.durable_start {
+            // The checkpoint comes before readers see the new start, so that no crash brings back deleted records.
             let wanted = to.max(start);
             let noted = self.dir.note_log_start_offset(self.name(), wanted).and_then(|()| self.dir.write_checkpoints());
             if noted.is_ok() {
@@ -84,6 +85,7 @@ impl Log {
         self.dir.check()?;
         let to = to.min(self.next_offset);
         if to > self.shared.log_start_offset() {
+            // Before segments leave the list, so that a reader of their records gets "out of range".
             self.shared.set_log_start_offset(to);
             self.epochs.truncate_below(to);
             // DeleteRecords may have noted a higher offset and be about to raise the start.
@@ -95,6 +97,7 @@ impl Log {
 
     fn retire_below_start(&mut self, now: Timestamp, segments_max: usize) -> io::Result<Vec<PathBuf>> {
         let start = self.shared.log_start_offset();
+        // The active segment can't leave, and the name of the next one is all that keeps the log end offset.
         if start == self.next_offset && !self.active.is_empty() {
             match self.roll(now, Durable::Yes) {
                 // The segment leaves the log once there is room.
@@ -106,6 +109,7 @@ impl Log {
             return Ok(Vec::new());
         }
         let shared = Arc::clone(&self.shared);
+        // A compaction must not replace or rename these segments meanwhile.
         let _sealed = shared.sealed();
         let list = shared.segments.load_full();
         let gone = list.count_below(start).min(segments_max);
@@ -113,6 +117,7 @@ impl Log {
         self.keep_state_at(first)?;
         // The flag stays set after an error, so that the next call also returns the files renamed so far.
         let again = std::mem::replace(&mut self.is_retiring, true);
+        // The list first, then the marks, then the names: a reader with the old list then looks for the new names.
         self.shared.segments.store(Arc::new(SegmentList::new(list.all()[gone..].to_vec())));
         list.all()[..gone].iter().for_each(|segment| segment.mark_retired());
         let mut retired = retire(self.dir.disk(), &self.path(), RetiredRange::Below(first))?;

@@ -132,11 +132,13 @@ impl Log {
         match change {
             TransactionChange::None => return Ok(()),
             TransactionChange::Begun => {
+                // Before the batch is published. Otherwise consumers of committed records could read past its start.
                 self.shared.unstable.begin(at);
                 self.enrolments.end(header.producer_id);
             }
             TransactionChange::Ended(first_offset) => {
                 let last_stable_offset = self.shared.unstable.end(first_offset, at.offset);
+                // The entry is written before the marker, so that no reader gets aborted records without it.
                 if marker.is_some_and(|marker| marker.result == TransactionResult::Abort) {
                     let (producer_id, last_offset) = (header.producer_id, at.offset);
                     self.index_aborted(AbortedTransaction {
@@ -225,6 +227,7 @@ impl LogReader {
         let list = self.segment_list();
         let Some((start, records)) = self.read_among(&list, from, options)? else { return Ok(None) };
         let segments = list.from(start.segment);
+        // An end that is too high only lists more aborted transactions, which consumers ignore.
         let behind = segments[0].offset_behind(start.position.saturating_add(records.len))?;
         let behind = behind.or_else(|| segments.get(1).map(|next| next.base_offset));
         let end = behind.map_or(options.upper.offset, |behind| behind.min(options.upper.offset));

@@ -96,21 +96,25 @@ impl Log {
     }
 
     fn truncate_at(&mut self, cut: CutPoint, keep: Option<&Keep>) -> Result<Vec<PathBuf>, AppendError> {
+        // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
             self.copy_behind(&cut, keep)?;
         }
+        // Everything that vouches for the removed offsets falls first, durably: new records get these offsets.
         self.lower_recovery_point(cut.end)?;
         self.refusable(gaps::truncate(self.dir.disk(), &self.path(), cut.end.offset))?;
         self.dir.watch(AppendTimes::truncate_file(self.dir.disk(), &self.path(), cut.end.offset, Durable::Yes))?;
         let had_damage = !self.shared.segments.load().all()[cut.index].damage().is_empty();
         let segment = cut.end.segment;
         let retired = self.cut(cut, keep).and_then(|retired| {
+            // Durable before the next append. Otherwise a power failure could mix removed batches with new ones.
             self.make_cut_durable()?;
             if had_damage && self.damage().iter().all(|damage| damage.segment != segment) {
                 self.forget_damage(segment)?;
             }
             Ok(retired)
         });
+        // A truncation that stops halfway leaves memory and files different, so even a full disk fails the directory.
         Ok(self.dir.watch_sync(retired)?)
     }
 
@@ -158,6 +162,7 @@ impl Log {
         if !(is_storage_full(&error) || is_out_of_descriptors(&error)) || self.dir.failed() {
             return self.dir.watch_sync(Err(error));
         }
+        // The removed batches were never published or acknowledged, so it does no harm if a crash brings them back.
         let undone = self
             .locate(end)
             .and_then(|cut| self.cut(cut, None))
@@ -217,6 +222,7 @@ impl Log {
     fn cut(&mut self, cut: CutPoint, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
         let CutPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
+        // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
         let mut sealed = shared.sealed();
         sealed.truncations += 1;
         let list = self.shared.segments.load_full();
@@ -225,12 +231,16 @@ impl Log {
         let is_kept = |damage: &&Damage| damage.position < end.position && damage.end() <= end.position;
         let damage = old.damage().iter().filter(is_kept).copied();
         let damage: Vec<Damage> = damage.collect();
+        // A new value, because the old one may be sealed, and readers may still use it.
         let segment = Arc::new(Segment::open(old.files(), old.base_offset)?.with_damage(damage));
         let kept = list.all()[..index].iter().cloned().chain([Arc::clone(&segment)]).collect();
+        // The end falls first, so that no new read reaches the bytes that go.
         self.publish_lower(end);
         self.shared.segments.store(Arc::new(SegmentList::new(kept)));
+        // These snapshots must be gone before the producers are rebuilt, and before other batches get their offsets.
         self.remove_snapshots_above(end.offset)?;
         list.all()[index + 1..].iter().for_each(|segment| segment.mark_retired());
+        // The newest segment goes first, so that a crash leaves a log without a hole.
         let retired = retire_keeping(dir.disk(), &path, RetiredRange::From(end.segment + 1), keep)?;
         shorten_indexes(self.shared.segments.load().all(), &segment, end)?;
         let first_timestamp = match self.active.segment().base_offset == end.segment {
@@ -251,6 +261,7 @@ impl Log {
     }
 
     fn publish_lower(&mut self, end: LogPosition) {
+        // A flush that is running must not raise the durable end afterwards.
         self.unflushed.truncations += 1;
         if self.shared.end.load().offset > end.offset {
             self.shared.end.store(end);
@@ -312,6 +323,7 @@ impl Log {
     fn restart_at(&mut self, offset: Offset, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
+        // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
         let mut sealed = shared.sealed();
         sealed.truncations += 1;
         gaps::truncate(disk, &path, offset)?;
@@ -320,18 +332,22 @@ impl Log {
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
         let retired = retire_keeping(disk, &path, RetiredRange::From(Offset(0)), keep)?;
         AppendTimes::remove(disk, &path)?;
+        // The old segments are gone durably before the checkpoints change. Otherwise a crash could bring them back.
         disk.sync_dir(&path)?;
         self.dir.note_log_start_offset(self.name(), offset)?;
         self.dir.note_recovery_point(self.name(), offset)?;
         self.dir.lower_compacted_to(self.name(), offset)?;
+        // Before the segment exists: a start that finds none creates one at the offset in the checkpoint.
         self.dir.write_checkpoints()?;
         self.durable_start = offset;
         let segment = Arc::new(Segment::create(self.active.segment().files(), offset)?);
+        // The recovery point lies in this segment, so its name must be durable.
         disk.sync_dir(&path)?;
         self.unflushed.names = false;
         (self.producers, self.epochs) = (Producers::default(), crate::epochs::LeaderEpochs::default());
         self.shared.unstable.replace(std::iter::empty());
         self.epochs.store(disk, &path, Durable::Yes)?;
+        // Readers see the new log only when all of it is on disk.
         self.shared.set_log_start_offset(offset);
         self.shared.end.store(end);
         self.shared.segments.store(Arc::new(SegmentList::new(vec![Arc::clone(&segment)])));

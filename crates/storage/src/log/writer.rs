@@ -58,6 +58,7 @@ impl Log {
         let Recovered { segments, active, log_start_offset, next_offset, producers, mut epochs, .. } = recovered;
         epochs.truncate_below(log_start_offset);
         let shared = Arc::new(SharedLog::new(SegmentList::new(segments), log_start_offset, active.end(next_offset)));
+        // Records above the recovery point are in the page cache only, so the next flush must sync their segments.
         if recovery_point < next_offset {
             shared.begin_durable_at(recovery_point);
         }
@@ -110,6 +111,7 @@ impl Log {
     /// Returns the leader epochs of which the log has records, ascending, each with the offset of its first record.
     pub fn epoch_starts(&self) -> impl DoubleEndedIterator<Item = (LeaderEpoch, Offset)> {
         let starts = self.epochs.starts().iter().map(|start| (start.epoch, start.start_offset));
+        // An epoch is noted before its first batch is written, and that write may have failed.
         starts.filter(|(_, start)| *start < self.next_offset)
     }
 

@@ -47,6 +47,7 @@ impl DirProducerIds {
     /// Returns whether the log directory should warn now that a log has forgotten producer ids.
     pub(crate) fn takes_warning(&self, now: Timestamp) -> bool {
         let last = self.warned_at.load(Ordering::Relaxed);
+        // A clock that was set back counts, too. Of several threads, only the one that swaps the time warns.
         now.0.abs_diff(last) >= WARNED_EVERY_MS
             && self.warned_at.compare_exchange(last, now.0, Ordering::Relaxed, Ordering::Relaxed).is_ok()
     }
@@ -94,6 +95,7 @@ impl LogProducerIds {
     }
 
     fn set_count(&mut self, count: usize) {
+        // Adding first keeps other logs from seeing more room than there is.
         self.dir.count.fetch_add(count, Ordering::Relaxed);
         self.dir.count.fetch_sub(self.count, Ordering::Relaxed);
         self.count = count;

@@ -51,6 +51,7 @@ pub(crate) fn store(
 ) -> io::Result<()> {
     let kafkas = framed(producers, put_producer);
     let windows = framed(producers, put_window);
+    // Kafka's file comes last, because a snapshot is found by that name.
     for (extension, bytes) in [(files::WINDOWS, windows), (files::SNAPSHOT, kafkas)] {
         files::replace(disk, &files::path(dir, offset, extension), &bytes, durable)?;
     }
@@ -125,6 +126,7 @@ fn with_windows(
     windows: BTreeMap<ProducerId, (ProducerEpoch, BatchWindow)>,
 ) -> BTreeMap<ProducerId, Producer> {
     for (id, (epoch, window)) in windows {
+        // The two files are replaced one after the other, so a crash may leave them from different moments.
         if let Some(producer) = producers.get_mut(&id)
             && producer.epoch == epoch
             && producer.window.has_same_end(&window)

@@ -79,6 +79,7 @@ pub(super) fn restore(
     let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= known);
     let NewestSnapshot { producers, from, .. } = NewestSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
+    // Entries behind the snapshot may be missing or torn, so all of them are written again from the batches.
     for segment in &segments[first..] {
         match segment.transactions.truncate(from) {
             // Only an index below the log start offset was not checked, and nobody reads there.

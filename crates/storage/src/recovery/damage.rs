@@ -72,6 +72,7 @@ pub(super) fn store(opening: OpeningLog<'_>, segment: &Segment, found: &[Damage]
     let log = segment.log()?;
     let mut lines = Vec::with_capacity(found.len());
     for damage in found {
+        // The bytes stay in the log, so a failed copy loses nothing.
         if let Err(error) = quarantine::copy(opening, &log, damage.segment, damage.position..damage.end()) {
             tracing::warn!(log = %opening.path.display(), %error,
                 "the damaged bytes could not be copied to quarantine/; they are only in the log");
@@ -79,6 +80,7 @@ pub(super) fn store(opening: OpeningLog<'_>, segment: &Segment, found: &[Damage]
         lines.push(format!("{} {} {}", damage.position, damage.len, crc_of(&log, damage.position, damage.len)?));
     }
     let text = checkpoint::encode(lines.iter());
+    // Each start after a crash finds the same damage again, and need not sync for it.
     if files::read_if_there(opening.disk(), &path)?.is_some_and(|before| before == text) {
         return Ok(());
     }

@@ -49,6 +49,7 @@ pub(crate) fn find_batches(
     let mut extent = Extent { end: position, next_offset: offsets.start, damage: Vec::new() };
     while extent.end < len {
         let expected = extent.next_offset..offsets.end;
+        // Behind damage any offset may come next, because nobody knows how many records are lost.
         let is_after_damage = extent.damage.last().is_some_and(|damage| damage.bytes.end == extent.end);
         match bytes.batch(extent.end, &expected)? {
             Some(header) if is_after_damage || bytes.is_in_place(extent.end, &header, &expected)? => {
@@ -59,6 +60,7 @@ pub(crate) fn find_batches(
             _ => {
                 let next = bytes.next_batch(extent.end, &expected)?;
                 let gave_up = bytes.wasted >= bytes.wasted_max;
+                // Bytes that no valid batch follows are no damage but the end of a write, which the caller handles.
                 let Some(position) = next.or(gave_up.then_some(len)) else { break };
                 extent.damage.push(DamagedBytes { bytes: extent.end..position, offset: extent.next_offset });
                 extent.end = position;
@@ -111,6 +113,7 @@ impl BufferedSegment<'_> {
             return Ok(None);
         };
         let len = header.total_len() as u64;
+        // The length is checked against the file before the batch is read, so a damaged one allocates no more than that.
         let fits = is_plausible(&header, offsets.start)
             && header.next_offset() <= offsets.end
             && len <= u64::from(self.len - position);
@@ -164,6 +167,7 @@ impl BufferedSegment<'_> {
     fn search(&mut self, mut position: u32, offsets: &Range<Offset>, exactly: bool) -> io::Result<Option<u32>> {
         while self.len - position >= HEADER_LEN as u32 {
             let bytes = self.at(position, PIECE_LEN)?;
+            // Every batch has the magic byte, which is far cheaper to find than a right checksum.
             let Some(at) = bytes.iter().skip(MAGIC_AT).position(|byte| *byte == MAGIC as u8) else {
                 position += (bytes.len() - MAGIC_AT) as u32;
                 continue;

@@ -61,6 +61,7 @@ pub(super) fn find(
 ) -> io::Result<Option<Gap>> {
     let segment = verified.segment.base_offset;
     let is_synced = next.is_some() && opening.config.syncs_before_roll();
+    // A hole that an earlier recovery has listed as damage was there before this crash.
     if !crash.may_have_gaps || is_synced || listing.has_damage_file(segment) {
         return Ok(None);
     }
@@ -86,12 +87,15 @@ pub(super) fn cut(opening: OpeningLog<'_>, gap: &Gap) -> io::Result<()> {
     opening.dir.note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
     let (log, len) = (segment.log()?, segment.file_len()?);
+    // The bytes are durable in the quarantine before they leave the log.
     quarantine::copy(opening, &log, gap.segment, gap.position..len)?;
     let (mut segments, mut bytes) = (0, u64::from(len - gap.position));
+    // The newest segment goes first, so that a crash leaves the gap, and the next start continues here.
     for behind in Listing::read(opening)?.logs.iter().rev().take_while(|base| **base > gap.segment) {
         bytes += quarantine::take(opening, *behind)?;
         segments += 1;
     }
+    // Last, because this removes the evidence of the gap. Later segments would then look like those behind a legal one.
     log.set_len(u64::from(gap.position))?;
     log.sync_data()?;
     tracing::warn!(log = %opening.path.display(), segment = gap.segment.0, position = gap.position, segments, bytes,
@@ -132,6 +136,7 @@ fn is_lost(log: &File, position: u32, len: u32, offsets: &RangeInclusive<Offset>
     if is_unwritten(log, position, len, *offsets.start())? {
         return Ok(true);
     }
+    // A disk writes each sector whole or not at all, so a lost write leaves sectors of zeros.
     let sector = (u64::from(position) / SECTOR_BYTES + 1) * SECTOR_BYTES;
     let in_sector = sector - u64::from(position);
     if in_sector < HEADER_LEN as u64 && sector < u64::from(len) && begins_in(log, position, in_sector, offsets)? {

@@ -44,6 +44,7 @@ pub(super) fn verify(
     crash: &CrashState,
 ) -> io::Result<Result<LastSegment, Gap>> {
     let verified = verified::read(opening, listing, base_offset, None, trusted)?;
+    // Before anything is changed, because the log may end earlier than this segment's last batch.
     if let Some(gap) = gap::find(opening, listing, crash, &verified, None)? {
         return Ok(Err(gap));
     }
@@ -51,12 +52,14 @@ pub(super) fn verify(
     let log = verified.segment.log()?;
     let torn_bytes = verified.len - size;
     let (segment, indexer) = verified.settle(opening, listing)?;
+    // Removed now. Once later batches follow, these bytes would count as damage.
     if torn_bytes > 0 {
         tracing::warn!(log = %opening.path.display(), segment = base_offset.0, bytes = torn_bytes,
             "a crash interrupted the last write to the log; its bytes were removed");
         opening.dir.note_cut(opening.path);
         log.set_len(u64::from(size))?;
     }
+    // Also without a change: the last process may have left the batches in the page cache only.
     opening.sync_data(&log)?;
     Ok(Ok(LastSegment { segment, size, next_offset, indexer }))
 }
@@ -89,6 +92,7 @@ pub(super) fn drop_empty<'l>(
                 removed => removed?,
             }
         }
+        // Durable before the earlier segment takes batches, whose offsets could pass the name of the removed one.
         opening.disk().sync_dir(opening.path)?;
         logs = &logs[..logs.len() - 1];
     }

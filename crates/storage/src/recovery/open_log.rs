@@ -28,6 +28,7 @@ pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segmen
 pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Result<()> {
     let (disk, path) = (dir.disk(), |extension| files::path(segment.files().dir(), segment.base_offset, extension));
     disk.rename(&path(files::LOG), kept)?;
+    // The new name is durable before the caller syncs the old directory, so the file always has a name.
     disk.sync_dir(kept.parent().expect("the path is one in a directory"))?;
     match disk.remove_file(&path(files::DAMAGE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

@@ -48,6 +48,7 @@ pub(super) fn take(opening: OpeningLog<'_>, segment: Offset) -> io::Result<u64> 
     } else {
         let keep = Keep::quarantine(opening.disk(), opening.path)?;
         opening.disk().rename(&log, &keep.free_name(opening.disk(), segment)?)?;
+        // The new name is durable first, so that a power failure leaves the file with at least one name.
         opening.disk().sync_dir(&keep.dir)?;
     }
     opening.disk().sync_dir(opening.path)?;

@@ -107,17 +107,22 @@ pub(super) fn rebuild(
     ends: Range<Offset>,
 ) -> io::Result<LogState> {
     remove_unused_snapshots(opening, listing, segments, ends.end)?;
+    // Before the snapshots are loaded and the batches are replayed, which add to these indexes.
     aborted::check_all(opening, listing, segments, last_size, ends.end)?;
+    // A snapshot above the end describes batches that the crash has taken.
     let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= ends.end);
     let NewestSnapshot { mut producers, from: producers_from, without_windows } =
         NewestSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let loaded = load_epochs(opening, segments, last_size, ends.clone())?;
+    // The checkpoint is not synced when an epoch begins, so a power failure may have left an older one.
     let loaded = match loaded {
         Some(loaded) if !is_as_new_as(&loaded, segments, last_size, producers_from)? => None,
         loaded => loaded,
     };
+    // Without a checkpoint, only the headers of all batches tell the epochs.
     let epochs_from = if loaded.is_some() { producers_from } else { Offset(0) };
     let mut epochs = loaded.clone().unwrap_or_default();
+    // An epoch is noted before its first batch, which may never have reached the disk.
     epochs.truncate_from(ends.end);
     let mut has_markers = false;
     replay(segments, last_size, producers_from.min(epochs_from), |segment, batch| {

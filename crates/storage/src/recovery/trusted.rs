@@ -100,6 +100,7 @@ fn from_indexes(
     };
     let Some(batch) = segment.scan(entry.position, len).next()? else { return Ok(None) };
     let mut times = segment.time_index.ascending()?;
+    // The two indexes may have lost different ends, and the time index must not reach further than the other one.
     times.truncate(times.partition_point(|time| time.relative_offset <= entry.relative_offset));
     let (times_kept, largest) = largest_before(segment, &times, entry.position, len)?;
     let indexed = times[..times_kept].last().map_or(Timestamp::NONE, |time| time.timestamp);

@@ -29,6 +29,7 @@ pub(super) fn settle(opening: OpeningLog<'_>, listing: &Listing) -> io::Result<b
     for name in of_kind(".log.swap") {
         let Some(base_offset) = number(name) else { continue };
         let original = listing.logs.iter().any(|log| *log <= base_offset);
+        // Kafka splits a segment into several. While one part is unfinished, the original has the only complete copy.
         let is_part = lowest_cleaned.is_some_and(|lowest| base_offset >= lowest) && original;
         if is_part {
             remove_siblings(opening, listing, base_offset)?;
@@ -74,6 +75,7 @@ fn complete(opening: OpeningLog<'_>, listing: &Listing, name: &str, base_offset:
             }
         }
     }
+    // The replaced segments are gone durably before the file loses its suffix, or two segments would overlap.
     opening.dir.watch_sync(opening.disk().sync_dir(opening.path))?;
     for sibling in siblings(listing, base_offset) {
         let plain = sibling.strip_suffix(".swap").expect("siblings end with .swap");

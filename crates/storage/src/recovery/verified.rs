@@ -39,6 +39,7 @@ pub(super) fn read(
     let len = segment.file_len()?;
     let (known, trusted) = match damage::known(opening, listing, &segment, len)? {
         Some(known) => (known, trusted),
+        // A list of damage that contradicts the segment shows that its bytes have changed.
         None => (Vec::new(), Trusted::Nothing),
     };
     let segment = segment.with_damage(known);
@@ -69,6 +70,7 @@ impl VerifiedSegment {
 
     /// Stores the damage of the segment, and writes the index entries that are missing or wrong.
     pub(super) fn settle(self, opening: OpeningLog<'_>, listing: &Listing) -> io::Result<(Segment, Indexer)> {
+        // The damage is stored first. The new index entries lie behind it, and the next start trusts what they cover.
         damage::remember(opening, listing, &self.segment, &self.found)?;
         complete(&self.segment.offset_index, self.offsets_kept, &self.offsets)?;
         complete(&self.segment.time_index, self.times_kept, &self.times)?;

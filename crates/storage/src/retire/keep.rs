@@ -50,8 +50,10 @@ impl Keep {
         if first >= self.has_from || disk.metadata_len(path)? == 0 {
             return Ok(false);
         }
+        // The batches may be in the page cache only, and the caller promises that they are durable here.
         disk.open(path, Open::ReadWrite)?.sync_data()?;
         disk.rename(path, &self.free_name(disk, first)?)?;
+        // Before the caller syncs the old directory, so that a power failure leaves the file with at least one name.
         disk.sync_dir(&self.dir)?;
         Ok(true)
     }
@@ -83,6 +85,7 @@ impl Keep {
                 return self.write(disk, log, &range, &path);
             }
             let there = disk.open(&path, Open::Read)?;
+            // A crash may have interrupted the same copy after its rename, and before the sync of the directory.
             if there.len()? == u64::from(len) && crc_of(&there, 0, len)? == crc_of(log, range.start, len)? {
                 return disk.sync_dir(&self.dir);
             }
@@ -115,6 +118,7 @@ impl Keep {
         });
         // A part of a copy must not keep a disk full.
         copied.inspect_err(|_| _ = disk.remove_file(&temporary))?;
+        // Synced before the rename, so that a file with the final name is always complete.
         file.sync_all()?;
         disk.rename(&temporary, path)?;
         disk.sync_dir(&self.dir)

@@ -90,6 +90,7 @@ impl Repair<'_> {
     /// Writes those segments in front of the damaged one anew that have records of deleted keys.
     fn remove_from_older_segments(&self, deleted: &LastValues) -> Result<(), RepairError> {
         let Some(end) = deleted.end() else { return Ok(()) };
+        // Durable before a segment loses records. Otherwise recovery would take the gaps for lost writes.
         self.dir.watch(gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
         let (list, end) = (self.reader.segment_list(), end.min(self.segment.base_offset));
         let segments = list.from(self.reader.log_start_offset());
@@ -128,9 +129,11 @@ impl Repair<'_> {
         copy(intact(position..segment.sealed_size().unwrap_or_default())?, deleted, output)?;
         if restore.has_gaps {
             let (disk, log) = (self.dir.disk(), segment.files().dir());
+            // In a log that has no gaps, a missing record means that the other replica has lost it, too.
             if !run.is_compacted && !gaps::are_allowed(disk, log)? {
                 return Err(RepairError::Replica("it lacks some of the records".to_owned()));
             }
+            // Durable before the swap. Otherwise recovery would take the gaps for lost writes.
             self.dir.watch(gaps::allow_below(disk, log, self.end))?;
         }
         Ok(())
@@ -165,6 +168,7 @@ impl Repair<'_> {
     /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.
     fn swap(&self, segment: &Arc<Segment>, written: &ClosedSegment) -> Result<PathBuf, RepairError> {
         let kept = recovery::quarantine_path(self.dir, self.config, segment)?;
+        // The swap moves the damaged file only when the next start would complete it, so the log always has the segment.
         let (replaced, set_aside) = (std::slice::from_ref(segment), || recovery::set_aside(self.dir, segment, &kept));
         swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
         Ok(kept)

@@ -52,6 +52,7 @@ impl<'a> ReplicaSource<'a> {
             let missing = || RepairError::Replica(format!("it sends no records from offset {next} on"));
             return if is_end { Ok(None) } else { Err(missing()) };
         };
+        // Without progress the caller would ask for the same offset forever.
         if last.next_offset() <= next {
             return Err(RepairError::Replica(format!("it sends other records than those from offset {next} on")));
         }

@@ -50,6 +50,7 @@ impl Restore<'_> {
             }
             for batch in batches.iter() {
                 let header = batch.header();
+                // Such a batch would overlap the intact ones around the damage.
                 if header.base_offset < lost.start || header.next_offset() > lost.end {
                     let (from, to) = (header.base_offset, header.next_offset());
                     return Err(RepairError::Replica(format!(

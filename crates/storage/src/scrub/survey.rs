@@ -42,8 +42,10 @@ impl Survey {
         let size = segment.sealed_size().unwrap_or_default();
         let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
         let from_disk = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+        // The disk is read first, because the page cache may hide that the disk has lost something.
         let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk)?;
         let mut lost = Vec::new();
+        // Only what the page cache lacks, too, must come from another replica.
         if !on_disk.is_empty() {
             let file = segment.log()?;
             let cached = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };

@@ -144,6 +144,7 @@ impl TransactionIndex {
         }
         file.write_all_at(&entry.encode(), end)?;
         self.is_unsynced.store(true, Ordering::Relaxed);
+        // After the write, so that no reader looks for an entry that isn't there yet. Pairs with the load in `count`.
         self.count.store(count + 1, Ordering::Release);
         Ok(())
     }
@@ -166,6 +167,7 @@ impl TransactionIndex {
         if kept == count {
             return Ok(());
         }
+        // The count falls before the file is cut, so that new searches stay within it.
         self.count.store(kept, Ordering::Release);
         self.is_unsynced.store(true, Ordering::Relaxed);
         // The note must not describe more entries than the file has.
@@ -223,6 +225,7 @@ impl TransactionIndex {
         while next < count {
             let entries = (count - next).min(PER_READ);
             for entry in self.entries(next, entries, mode)? {
+                // The last stable offset in this entry proves that no later transaction reaches back into `records`.
                 if entry?.add_to(found, records.end) {
                     return Ok(true);
                 }
@@ -351,6 +354,7 @@ impl TransactionIndex {
         let count = u32::try_from(len / ENTRY_LEN as u64).unwrap_or(UNKNOWN - 1);
         let note = files::read_if_there(self.file.disk(), &self.file.beside(files::TXN_NOTE))?;
         if let Some(note) = note.as_deref().and_then(IndexNote::decode) {
+            // Entries are appended between two notes, so the file may have more than the note says, but never fewer.
             if count < note.entries || self.checksum(note.entries)? != note.checksum {
                 return Err(damaged());
             }

@@ -52,9 +52,11 @@ impl Enrolments {
         let enrolment = Enrolment(self.last + 1);
         let new = Enrolled { enrolment, epoch, first_sequence, is_confirmed: false, since: now };
         let known = self.producers.entry(id).or_insert(new);
+        // A confirmation for an earlier epoch says nothing about the transaction of this one.
         if known.epoch != epoch {
             *known = new;
         }
+        // Several requests may wait for the coordinator, and none may overtake the one with the lowest sequence number.
         known.first_sequence = known.first_sequence.min(first_sequence);
         let Enrolled { enrolment, is_confirmed, .. } = *known;
         self.last = self.last.max(enrolment.0);
@@ -63,6 +65,7 @@ impl Enrolments {
 
     /// Notes that the coordinator has confirmed an enrolment. Does nothing if a marker has ended it.
     pub(crate) fn confirm(&mut self, id: ProducerId, enrolment: Enrolment) {
+        // A marker removes the entry, so a late answer finds none, or one with another number.
         if let Some(known) = self.producers.get_mut(&id).filter(|known| known.enrolment == enrolment) {
             known.is_confirmed = true;
         }

@@ -38,6 +38,7 @@ impl Unstable {
     pub(crate) fn begin(&self, start: LogPosition) {
         let mut transactions = self.lock();
         transactions.open.insert(start.offset, start);
+        // The flag changes only under the lock, so `first` can't clear it for a transaction that has just begun.
         self.has_any.store(true, Ordering::Release);
     }
 
@@ -62,11 +63,13 @@ impl Unstable {
     /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets ended ones
     /// whose markers are.
     pub(crate) fn first(&self, high_watermark: Offset) -> Option<LogPosition> {
+        // Pairs with the store in `begin`, which precedes the publication of the transaction's first batch.
         if !self.has_any.load(Ordering::Acquire) {
             return None;
         }
         let mut transactions = self.lock();
         let Transactions { open, ended } = &mut *transactions;
+        // Until its marker is committed, a new leader may lack the marker, and the transaction would be open again.
         while ended.first_entry().is_some_and(|entry| entry.get().marker < high_watermark) {
             ended.pop_first();
         }
