@@ -9,10 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use crate::interface::{DirEntry, Open};
-use crate::real::Readers;
+use crate::filesystem_types::{DirEntry, Open};
+use crate::os_filesystem::Readers;
 use crate::sim::{SimDisk, SimFile, SimLock};
-use crate::{cache, real};
+use crate::{os_filesystem, page_cache};
 
 /// The filesystem of the operating system or a simulated one. Clones use the same one.
 #[derive(Clone, Debug)]
@@ -33,7 +33,7 @@ pub struct DirLock {
 #[derive(Debug)]
 #[expect(dead_code, reason = "the locks are only held")]
 enum HeldLock {
-    Real(real::Lock),
+    Real(os_filesystem::Lock),
     Sim(SimLock),
 }
 
@@ -56,7 +56,7 @@ impl Disk {
     /// Takes all permissions for `path` from everybody but its owner; for a directory, also those for the files in it.
     pub fn make_private(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::make_private(path),
+            DiskKind::Real => os_filesystem::make_private(path),
             DiskKind::Sim(_) => Ok(()),
         }
     }
@@ -67,7 +67,7 @@ impl Disk {
     /// `NotFound`, `AlreadyExists` (for [`Open::CreateNew`] and [`Open::CreatePrivate`]), and any other error of the system.
     pub fn open(&self, path: &Path, how: Open) -> io::Result<File> {
         match &self.0 {
-            DiskKind::Real => real::open(path, how, self.1).map(|file| File::new(FileKind::Real(file))),
+            DiskKind::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileKind::Real(file))),
             DiskKind::Sim(disk) => disk.open(path, how).map(|file| File::new(FileKind::Sim(file))),
         }
     }
@@ -78,7 +78,7 @@ impl Disk {
     /// `InvalidInput` if the filesystem has no such reads.
     pub(crate) fn open_direct(&self, path: &Path) -> io::Result<File> {
         match &self.0 {
-            DiskKind::Real => real::open_direct(path).map(|file| File::new(FileKind::Real(file))),
+            DiskKind::Real => os_filesystem::open_direct(path).map(|file| File::new(FileKind::Real(file))),
             DiskKind::Sim(disk) => disk.open(path, Open::Read).map(|file| File::new(FileKind::Sim(file))),
         }
     }
@@ -86,7 +86,7 @@ impl Disk {
     /// Creates a directory and its missing parents. Each new entry is durable only after [`Disk::sync_dir`] of its parent.
     pub fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::create_dir_all(path, self.1),
+            DiskKind::Real => os_filesystem::create_dir_all(path, self.1),
             DiskKind::Sim(disk) => disk.create_dir_all(path),
         }
     }
@@ -94,7 +94,7 @@ impl Disk {
     /// Returns whether a file or directory named `path` exists.
     pub fn exists(&self, path: &Path) -> io::Result<bool> {
         match &self.0 {
-            DiskKind::Real => real::exists(path),
+            DiskKind::Real => os_filesystem::exists(path),
             DiskKind::Sim(disk) => disk.exists(path),
         }
     }
@@ -102,7 +102,7 @@ impl Disk {
     /// Returns the entries of a directory, sorted by name.
     pub fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
         let mut entries = match &self.0 {
-            DiskKind::Real => real::read_dir(path)?,
+            DiskKind::Real => os_filesystem::read_dir(path)?,
             DiskKind::Sim(disk) => disk.read_dir(path)?,
         };
         // The order of a real directory depends on the filesystem. Recovery relies on ascending names.
@@ -113,7 +113,7 @@ impl Disk {
     /// Renames the file or directory `from` to `to`. A file that has the new name is replaced atomically.
     pub fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::rename(from, to),
+            DiskKind::Real => os_filesystem::rename(from, to),
             DiskKind::Sim(disk) => disk.rename(from, to),
         }
     }
@@ -121,7 +121,7 @@ impl Disk {
     /// Removes the name of a file. Open handles can still read the file.
     pub fn remove_file(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::remove_file(path),
+            DiskKind::Real => os_filesystem::remove_file(path),
             DiskKind::Sim(disk) => disk.remove_file(path),
         }
     }
@@ -129,7 +129,7 @@ impl Disk {
     /// Removes a directory with everything in it. A crash may leave any part of it.
     pub fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::remove_dir_all(path),
+            DiskKind::Real => os_filesystem::remove_dir_all(path),
             DiskKind::Sim(disk) => disk.remove_dir_all(path),
         }
     }
@@ -137,7 +137,7 @@ impl Disk {
     /// Makes changes of the names in a directory durable: of those that were created, renamed or removed.
     pub fn sync_dir(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => real::sync_dir(path),
+            DiskKind::Real => os_filesystem::sync_dir(path),
             DiskKind::Sim(disk) => disk.sync_dir(path),
         }
     }
@@ -146,7 +146,7 @@ impl Disk {
     /// durable.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
         Ok(Filesystem(match &self.0 {
-            DiskKind::Real => FilesystemKind::Real(real::open_dir(path)?),
+            DiskKind::Real => FilesystemKind::Real(os_filesystem::open_dir(path)?),
             DiskKind::Sim(disk) => FilesystemKind::Sim(disk.clone(), path.to_owned()),
         }))
     }
@@ -154,7 +154,7 @@ impl Disk {
     /// Returns whether [`Filesystem::sync`] reports every write-back error, as Linux does since 5.8.
     pub fn sync_filesystem_reports_errors(&self) -> bool {
         match &self.0 {
-            DiskKind::Real => real::sync_filesystem_reports_errors(),
+            DiskKind::Real => os_filesystem::sync_filesystem_reports_errors(),
             DiskKind::Sim(_) => true,
         }
     }
@@ -163,7 +163,7 @@ impl Disk {
     /// and no unmount has lost writes. Returns `None` if the system can't tell (Linux before 6.8).
     pub fn cache_identity(&self, path: &Path) -> io::Result<Option<String>> {
         match &self.0 {
-            DiskKind::Real => real::cache_identity(path),
+            DiskKind::Real => os_filesystem::cache_identity(path),
             DiskKind::Sim(disk) => disk.cache_identity(path).map(Some),
         }
     }
@@ -172,7 +172,7 @@ impl Disk {
     /// if a name in a directory changes. It depends on the filesystem's clock, which may stand still for some milliseconds.
     pub fn fingerprint(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => real::fingerprint(path),
+            DiskKind::Real => os_filesystem::fingerprint(path),
             DiskKind::Sim(disk) => disk.fingerprint(path),
         }
     }
@@ -180,7 +180,7 @@ impl Disk {
     /// Returns the length of a file in bytes.
     pub fn metadata_len(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => real::metadata_len(path),
+            DiskKind::Real => os_filesystem::metadata_len(path),
             DiskKind::Sim(disk) => disk.metadata_len(path),
         }
     }
@@ -188,7 +188,7 @@ impl Disk {
     /// Returns the number of bytes that may still be written to the filesystem of `path`.
     pub fn available_bytes(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => real::available_bytes(path),
+            DiskKind::Real => os_filesystem::available_bytes(path),
             DiskKind::Sim(disk) => disk.available_bytes(path),
         }
     }
@@ -196,7 +196,7 @@ impl Disk {
     /// Returns the size of the filesystem of `path` in bytes.
     pub fn total_bytes(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => real::total_bytes(path),
+            DiskKind::Real => os_filesystem::total_bytes(path),
             DiskKind::Sim(disk) => disk.total_bytes(path),
         }
     }
@@ -208,7 +208,7 @@ impl Disk {
     pub fn lock_dir(&self, path: &Path) -> io::Result<DirLock> {
         let file = path.join(".lock");
         let held = match &self.0 {
-            DiskKind::Real => HeldLock::Real(real::lock(&file)?),
+            DiskKind::Real => HeldLock::Real(os_filesystem::lock(&file)?),
             DiskKind::Sim(disk) => HeldLock::Sim(disk.lock(&file)?),
         };
         Ok(DirLock { _held: held })
@@ -271,7 +271,7 @@ pub struct Filesystem(FilesystemKind);
 
 #[derive(Debug)]
 enum FilesystemKind {
-    Real(real::Dir),
+    Real(os_filesystem::Dir),
     Sim(SimDisk, PathBuf),
 }
 
@@ -284,7 +284,7 @@ impl Filesystem {
     /// [`File::sync_data`].
     pub fn sync(&self) -> io::Result<()> {
         match &self.0 {
-            FilesystemKind::Real(dir) => real::sync_filesystem(dir),
+            FilesystemKind::Real(dir) => os_filesystem::sync_filesystem(dir),
             FilesystemKind::Sim(disk, path) => disk.sync_filesystem(path),
         }
     }
@@ -311,7 +311,7 @@ impl CacheMisses {
 
 #[derive(Debug)]
 enum FileKind {
-    Real(real::File),
+    Real(os_filesystem::File),
     Sim(SimFile),
 }
 
@@ -406,7 +406,7 @@ impl File {
     /// `None` if the kernel can't tell (Linux before 6.5), and 0 for a filesystem that keeps its pages elsewhere (overlayfs).
     pub fn cached_bytes(&self, position: u64, len: u64) -> Option<u64> {
         match &self.kind {
-            FileKind::Real(file) => cache::cached_bytes(file.as_fd(), position, len),
+            FileKind::Real(file) => page_cache::cached_bytes(file.as_fd(), position, len),
             FileKind::Sim(_) => None,
         }
     }
@@ -415,7 +415,7 @@ impl File {
     /// without effect on a simulated disk, and an error changes nothing.
     pub fn forget_cached(&self, position: u64, len: u64) {
         if let FileKind::Real(file) = &self.kind {
-            cache::forget(file.as_fd(), position, len);
+            page_cache::forget(file.as_fd(), position, len);
         }
     }
 
@@ -426,7 +426,7 @@ impl File {
     /// Those of [`File::read_exact_at`].
     pub fn read_cached_at(&self, buffer: &mut [u8], position: u64) -> io::Result<bool> {
         if let FileKind::Real(file) = &self.kind
-            && let Some(is_whole) = cache::read_cached(file.as_fd(), buffer, position)
+            && let Some(is_whole) = page_cache::read_cached(file.as_fd(), buffer, position)
         {
             return Ok(is_whole);
         }

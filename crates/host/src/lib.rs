@@ -10,29 +10,29 @@
 //!
 //! This crate never retries a failed write or sync, and it has no `async`.
 
-mod cache;
 mod clock;
-mod direct;
+mod direct_io;
 mod disk;
-mod interface;
-mod limits;
-mod memory;
+mod file_slice;
+mod filesystem_types;
+mod malloc_trim;
+mod open_files_limit;
+mod os_filesystem;
+mod page_cache;
 mod path;
-mod pool;
-mod real;
 mod rng;
 pub mod sim;
-mod slice;
 pub mod system;
+mod thread_pool;
 
 pub use clock::{Clock, SimClock};
-pub use direct::DirectFile;
+pub use direct_io::DirectFile;
 pub use disk::{CacheMisses, DirLock, Disk, File, Filesystem};
-pub use interface::{DirEntry, Open};
-pub use limits::raise_open_files_limit;
-pub use memory::release_unused_memory;
+pub use file_slice::FileSlice;
+pub use filesystem_types::{DirEntry, Open};
+pub use malloc_trim::release_unused_memory;
+pub use open_files_limit::raise_open_files_limit;
 pub use path::absolute;
-pub use pool::Pool;
 pub use rng::Rng;
 pub use sim::SimDisk;
-pub use slice::FileSlice;
+pub use thread_pool::Pool;

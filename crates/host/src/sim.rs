@@ -30,21 +30,21 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustix::io::Errno;
 
-use crate::interface::{DirEntry, Open, mix};
+use crate::filesystem_types::{DirEntry, Open, mix};
 
-mod cache;
-mod fault;
-mod op;
-mod subset;
-mod tree;
+mod directory_tree;
+mod fault_injection;
+mod operations;
+mod page_cache;
+mod surviving_changes;
 
-pub use cache::CrashModel;
-pub use fault::{Failure, Fault, OpKind};
-pub use subset::Subset;
+pub use fault_injection::{Failure, Fault, OpKind};
+pub use page_cache::CrashModel;
+pub use surviving_changes::Subset;
 
-use cache::Cache;
-use fault::Faults;
-use op::{Change, Entry, Inode, NameInDir, Op};
+use fault_injection::Faults;
+use operations::{Change, Entry, Inode, NameInDir, Op};
+use page_cache::Cache;
 
 /// A simulated filesystem for [`crate::Disk::sim`]. Clones use the same one.
 #[derive(Clone, Debug)]

@@ -1,9 +1,17 @@
 //! A record batch as a view of borrowed bytes.
 
+pub(crate) mod builder;
+pub(crate) mod header;
+pub(crate) mod malformed_record;
+pub(crate) mod records;
+pub(crate) mod remove_records;
+pub(crate) mod transaction_marker;
+pub(crate) mod varint;
+
 use crate::codec::Limits;
 use crate::crc::crc32c;
-use crate::header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC};
-use crate::record::{RecordError, Records};
+use header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC};
+use records::{RecordError, Records};
 
 /// A complete batch of format v2. Its length is checked, but not its checksum and its records.
 #[derive(Clone, Copy, Debug)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use record::{BrokerId, Offset};
 use storage::LogPosition;
 
-use crate::gaps::DELETIONS_WAIT;
+use crate::compaction_gaps::DELETIONS_WAIT;
 
 /// A follower's fetch, after the leader has read its log for the response. It acknowledges all records before its offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
-use crate::alteration::{Alteration, AlterationOutcome};
 use crate::follower::{FetchError, Follower, FollowerFetch, Progress};
+use crate::isr_alteration::{Alteration, AlterationOutcome};
 
 /// The state of a partition in the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]

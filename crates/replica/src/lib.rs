@@ -22,14 +22,14 @@
 
 #![forbid(unsafe_code)]
 
-mod alteration;
+mod compaction_gaps;
 mod divergence;
 mod follower;
-mod gaps;
+mod isr_alteration;
 mod leader;
 
-pub use alteration::{Alteration, AlterationOutcome};
+pub use compaction_gaps::{FreshCopy, has_gap};
 pub use divergence::{EpochEnd, Realignment, divergence, truncation};
 pub use follower::{FetchError, FollowerFetch, Progress};
-pub use gaps::{FreshCopy, has_gap};
+pub use isr_alteration::{Alteration, AlterationOutcome};
 pub use leader::{Leader, Term};

@@ -15,18 +15,18 @@
 //! - Tombstones and the markers of transactions stay for `delete.retention.ms` after the first compaction that has read them (KIP-534).
 //! - No compacted segment replaces others before it is durable, and no record goes because of one that is not durable.
 //!
-//! Everything here runs without the lock on the log. Appends and readers don't wait for it ([`swap`]).
+//! Everything here runs without the lock on the log. Appends and readers don't wait for it ([`segment_swap`]).
 
-mod dirt;
+mod dirty_part;
 mod error;
-pub(crate) mod filter;
-mod groups;
 pub(crate) mod key_map;
-mod obstacle;
-pub(crate) mod output;
-pub(crate) mod source;
-pub(crate) mod swap;
+pub(crate) mod record_filter;
+mod segment_groups;
+pub(crate) mod segment_reader;
+pub(crate) mod segment_swap;
+pub(crate) mod segment_writer;
 pub(crate) mod transactions;
+mod uncleanable_segment;
 
 use std::io;
 use std::sync::Arc;
@@ -34,29 +34,29 @@ use std::sync::Arc;
 use host::Open;
 use record::{Offset, StoredRecords, Timestamp, TransactionResult};
 
-use crate::closed::ClosedSegment;
 use crate::config::LogConfig;
-use crate::dir::LogDir;
-use crate::epochs::LeaderEpochs;
-use crate::open_files::{LogFiles, ReadMode};
+use crate::files::open_files::{LogFiles, ReadMode};
+use crate::files::{self, offset_gaps};
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::LogDir;
 use crate::producers::LastBatches;
 use crate::read_error::ScanError;
 use crate::reader::LogReader;
-use crate::segment::Segment;
-use crate::shared::SegmentList;
+use crate::reader::aborted_transactions;
+use crate::segment::{ClosedSegment, Segment};
+use crate::shared_log::SegmentList;
 use crate::transactions::AbortedTransaction;
-use crate::{aborted, files, gaps};
-use filter::{Filter, MappedKeys, Verdict};
-use groups::Mergeable;
 use key_map::{KeyMap, KeyMapLimits};
-use output::Output;
-use source::{RECORD_LIMITS, SegmentSource};
+use record_filter::{Filter, MappedKeys, Verdict};
+use segment_groups::Mergeable;
+use segment_reader::{RECORD_LIMITS, SegmentSource};
+use segment_writer::Output;
 use transactions::SeenTransactions;
 
-pub use dirt::{CompactionRules, DirtyPart};
+pub use dirty_part::{CompactionRules, DirtyPart};
 pub use error::CompactionError;
-pub use obstacle::Obstacle;
-pub use source::Pace;
+pub use segment_reader::Pace;
+pub use uncleanable_segment::Obstacle;
 
 /// The memory of one thread that compacts logs.
 #[derive(Clone, Copy, Debug)]
@@ -154,7 +154,7 @@ impl Compaction {
         };
         let mut outcome = CompactionOutcome { compacted_to: mapped.end, bytes_before: 0, bytes_after: 0 };
         let mut rest = segments;
-        for count in groups::sizes(&mergeable, &self.config) {
+        for count in segment_groups::sizes(&mergeable, &self.config) {
             let (group, behind) = rest.split_at(count);
             let before: u64 = group.iter().map(|segment| u64::from(segment.sealed_size().unwrap_or_default())).sum();
             outcome.bytes_before += before;
@@ -184,7 +184,7 @@ impl Compaction {
             return Err(CompactionError::GivenUp);
         }
         // Durable before the first gap exists. Otherwise recovery would take the gap for a lost write.
-        self.dir.watch(gaps::allow_below(disk, files.dir(), end))?;
+        self.dir.watch(offset_gaps::allow_below(disk, files.dir(), end))?;
         Ok(sealed.truncations)
     }
 
@@ -224,7 +224,7 @@ impl Compaction {
         let start = self.first_offset(&list);
         let (all, first) = (list.all(), list.all().len() - list.from(start).len());
         let last_size = all[all.len() - 1].bytes_before(self.reader.end());
-        let mut found = aborted::in_batches(all, first, last_size)?;
+        let mut found = aborted_transactions::in_batches(all, first, last_size)?;
         let aborted = found.values().flatten().filter(|one| one.first_offset < end && one.last_offset >= start);
         let aborted = aborted.copied().collect();
         for segment in all[first..].iter().filter(|segment| segment.sealed_size().is_some()) {
@@ -233,7 +233,7 @@ impl Compaction {
                 continue;
             }
             if segment.transactions.note_loss() {
-                aborted::report(segment);
+                aborted_transactions::report(segment);
             }
             let sealed = self.reader.shared().sealed();
             if self.dir.failed() || !sealed.may_compact(segment.files()) {
@@ -342,10 +342,10 @@ impl Compaction {
     ) -> Result<Option<u64>, CompactionError> {
         let compacted = self.write(group, filter, run).and_then(|compacted| {
             let Some(compacted) = compacted else { return Ok(None) };
-            swap::replace(&self.dir, self.reader.shared(), group, &compacted, truncations, || Ok(()))?;
+            segment_swap::replace(&self.dir, self.reader.shared(), group, &compacted, truncations, || Ok(()))?;
             Ok(Some(u64::from(compacted.size)))
         });
-        compacted.inspect_err(|_| output::discard(&self.dir, self.reader.shared(), &group[0]))
+        compacted.inspect_err(|_| segment_writer::discard(&self.dir, self.reader.shared(), &group[0]))
     }
 
     fn write(

@@ -1,5 +1,12 @@
 //! The names of the files in a partition's directory, and how they are replaced.
 
+pub(crate) mod checkpoint;
+pub(crate) mod io_errors;
+pub(crate) mod offset_gaps;
+pub(crate) mod open_files;
+pub(crate) mod partition_metadata;
+pub(crate) mod read_at;
+
 use std::io;
 use std::path::{Path, PathBuf};
 

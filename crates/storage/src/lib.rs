@@ -27,49 +27,26 @@
 //!
 //! This crate never opens a socket, never waits for an event, has no `async`, and never retries a failed write or sync.
 
-mod aborted;
-mod active;
-mod append_times;
-mod checkpoint;
-mod claim;
-mod closed;
 mod compaction;
 mod config;
-mod dir;
-mod end;
-mod epochs;
 mod files;
-mod gaps;
-mod group;
-mod index;
-mod indexer;
-mod io_errors;
+mod leader_epochs;
 mod log;
-mod lookup;
-mod many;
-mod moving;
-mod open_files;
-mod partition_metadata;
+mod log_dir;
+mod log_dir_move;
+mod log_position;
 mod producers;
-mod read_at;
 mod read_error;
 mod reader;
 mod recovery;
-mod replay;
-mod residency;
 mod retention;
-mod retire;
-mod roll;
-mod room;
-mod scan;
 mod scrub;
 mod segment;
-mod shared;
-mod timestamps;
+mod shared_log;
 mod transactions;
 
 #[cfg(test)]
-mod planted;
+mod planted_bugs;
 #[cfg(test)]
 mod tests;
 
@@ -78,22 +55,22 @@ pub use compaction::{
     Obstacle, Pace,
 };
 pub use config::LogConfig;
-pub use dir::{
-    DirContents, LastStop, LastUse, Leftover, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
-    find_old_format, last_use,
-};
-pub use end::{LogPosition, PositionCell};
+pub use files::open_files::ReadMode;
+pub use log::bulk_operations::{NewLog, OpenProgress};
 pub use log::{
     AppendError, AppendFinishedError, AppendOutcome, CloseError, EndTransactionError, Flush, Log, Outcomes, Previous,
 };
-pub use many::{NewLog, OpenProgress};
-pub use moving::{FutureLog, MoveResult};
-pub use open_files::ReadMode;
+pub use log_dir::{
+    DirContents, LastStop, LastUse, Leftover, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
+    find_old_format, last_use,
+};
+pub use log_dir_move::{FutureLog, MoveResult};
+pub use log_position::{LogPosition, PositionCell};
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
+pub use reader::page_cache_residency::Residency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
-pub use residency::Residency;
 pub use scrub::{LostRecords, ReadReplica, RepairError, RepairRun, ReplicaRecords, Scrub, SealedSegment};
 pub use segment::Damage;
 pub use transactions::{AbortedTransaction, Enrolment, StaleEnd, TransactionEnd};

@@ -2,7 +2,7 @@
 //!
 //! Nothing here does I/O.
 
-pub(crate) mod limit;
+pub(crate) mod id_limit;
 pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
@@ -227,12 +227,12 @@ impl Producers {
     }
 
     /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like [`Producers::update`]. Keeps
-    /// not many more than [`limit::LOG_IDS_MAX`] producers.
+    /// not many more than [`id_limit::LOG_IDS_MAX`] producers.
     pub(crate) fn replay(&mut self, header: &BatchHeader, base_offset: Offset) -> TransactionChange {
         let len_before = self.len();
         let change = self.update(header, base_offset);
-        if self.len() > len_before && self.len().is_multiple_of(limit::LOG_IDS_MAX / 8) {
-            self.forget_idle(limit::LOG_IDS_MAX);
+        if self.len() > len_before && self.len().is_multiple_of(id_limit::LOG_IDS_MAX / 8) {
+            self.forget_idle(id_limit::LOG_IDS_MAX);
         }
         change
     }
@@ -393,7 +393,7 @@ impl AppendedBatch {
 
 fn window_batches() -> usize {
     #[cfg(test)]
-    if crate::planted::is(crate::planted::Bug::DedupWindowOffByOne) {
+    if crate::planted_bugs::is(crate::planted_bugs::Bug::DedupWindowOffByOne) {
         return WINDOW_BATCHES - 1;
     }
     WINDOW_BATCHES

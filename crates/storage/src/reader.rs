@@ -1,5 +1,9 @@
 //! Reads a log by offset and by timestamp while another thread appends to it.
 
+pub(crate) mod aborted_transactions;
+pub(crate) mod page_cache_residency;
+pub(crate) mod timestamp_lookup;
+
 use std::io;
 use std::sync::Arc;
 
@@ -7,14 +11,13 @@ use host::FileSlice;
 use record::{Offset, Timestamp};
 
 use crate::config::LogConfig;
-use crate::end::LogPosition;
-use crate::open_files::ReadMode;
+use crate::files::open_files::ReadMode;
+use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
-use crate::scan::{LocatedBatch, Scan};
 use crate::segment::Segment;
-use crate::shared::{SegmentList, SharedLog};
-use crate::timestamps;
+use crate::segment::header_scan::{LocatedBatch, Scan};
+use crate::shared_log::{SegmentList, SharedLog};
 
 /// A reader of one log. It takes no lock, not even the writer's. Clones read the same log.
 #[derive(Clone, Debug)]
@@ -115,11 +118,11 @@ impl LogReader {
         let segments = list.from(start);
         let ends = segments[1..].iter().map(|next| next.base_offset).chain([end.offset]);
         let ages = segments.iter().zip(ends).map(|(segment, segment_end)| {
-            let youngest = timestamps::youngest(segment, cutoff.time, segment.bytes_before(end))?;
+            let youngest = timestamp_lookup::youngest(segment, cutoff.time, segment.bytes_before(end))?;
             Ok::<_, ReadError>(SegmentAge { end: segment_end, youngest })
         });
         let start = cutoff.whole_segments(&(start..upper), ages)?;
-        timestamps::first_unexpired(segments, cutoff, &(start..upper), end)
+        timestamp_lookup::first_unexpired(segments, cutoff, &(start..upper), end)
     }
 
     /// Returns the bytes from the batch that holds `from` up to `options.upper`, at most `options.max_bytes` of them. They lie in
@@ -225,7 +228,7 @@ impl LogReader {
         // The end is loaded first: the writer publishes a segment before an end in it, so the list has that segment.
         let end = self.end();
         let list = self.shared.segments.load();
-        timestamps::earliest_at_or_after(list.all(), timestamp, &(self.log_start_offset()..upper), end)
+        timestamp_lookup::earliest_at_or_after(list.all(), timestamp, &(self.log_start_offset()..upper), end)
     }
 
     /// Returns the record below `upper` with the largest timestamp, the first one if there are several (KIP-734). Returns `None`
@@ -234,7 +237,7 @@ impl LogReader {
         // The end is loaded first, so that the list has its segment.
         let end = self.end();
         let list = self.shared.segments.load();
-        timestamps::largest(list.all(), &(self.log_start_offset()..upper), end)
+        timestamp_lookup::largest(list.all(), &(self.log_start_offset()..upper), end)
     }
 
     /// Returns the number of segments in the log.

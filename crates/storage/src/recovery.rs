@@ -23,22 +23,22 @@
 //! end leaves an empty log that begins there: a power failure took records that were deleted anyway, and their offsets must not
 //! be assigned twice. Segments below the start stay until retention looks at them.
 
-mod aborted;
-mod closed;
-mod damage;
+mod closed_log;
+mod context;
+mod damage_file;
+mod file_listing;
 mod find_batches;
-mod gap;
-mod last;
-mod listing;
-mod open_log;
-mod opening;
+mod last_segment;
+mod lost_writes;
+mod producers_and_epochs;
 mod quarantine;
-mod recovered;
-mod sealed;
-mod state;
-mod trusted;
-mod unfinished;
-mod verified;
+mod recovered_log;
+mod runtime_damage;
+mod sealed_segments;
+mod segment_verification;
+mod transaction_index;
+mod unfinished_files;
+mod verification_start;
 
 use std::io;
 use std::ops::Range;
@@ -46,30 +46,30 @@ use std::sync::Arc;
 
 use record::Offset;
 
-use crate::active::ActiveSegment;
-use crate::append_times::AppendTimes;
 use crate::config::LogConfig;
-use crate::dir::{LastStop, LogDir, LogDirFailed};
-use crate::epochs::LeaderEpochs;
 use crate::files::Durable;
-use crate::gaps;
-use crate::open_files::LogFiles;
+use crate::files::offset_gaps;
+use crate::files::open_files::LogFiles;
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::{LastStop, LogDir, LogDirFailed};
 use crate::producers::Producers;
+use crate::retention::append_times::AppendTimes;
 #[cfg(doc)]
 use crate::segment::Damage;
 use crate::segment::Segment;
-use gap::{CrashState, Gap};
-use last::LastSegment;
-use listing::Listing;
-use opening::OpeningLog;
-use state::LogState;
-use trusted::Trusted;
+use crate::segment::active::ActiveSegment;
+use context::OpeningLog;
+use file_listing::Listing;
+use last_segment::LastSegment;
+use lost_writes::{CrashState, Gap};
+use producers_and_epochs::LogState;
+use verification_start::Trusted;
 
+pub(crate) use context::Syncs;
 pub(crate) use find_batches::find_batches;
-pub(crate) use open_log::{quarantine_path, set_aside, store_damage};
-pub(crate) use opening::Syncs;
-pub(crate) use recovered::{Durability, Recovered};
-pub(crate) use state::needs_none_to_close;
+pub(crate) use producers_and_epochs::needs_none_to_close;
+pub(crate) use recovered_log::{Durability, Recovered};
+pub(crate) use runtime_damage::{quarantine_path, set_aside, store_damage};
 
 /// The error of opening or creating a log.
 #[derive(Debug, thiserror::Error)]
@@ -115,7 +115,7 @@ fn try_open(
     let opening =
         OpeningLog { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
     if stop == LastStop::Clean
-        && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed::resume(opening, closed))
+        && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
         // Before the log can take an append, which a log of this name in a missing directory would lack.
         dir.claim_if_asked(name)?;
@@ -176,13 +176,13 @@ impl OpeningLog<'_> {
     fn open(self, stop: LastStop, recovery_point: Offset) -> io::Result<Recovered> {
         let mut listing = Listing::read(self)?;
         // First, because a finished compaction replaces segments that the other steps would read.
-        if unfinished::settle(self, &listing)? {
+        if unfinished_files::settle(self, &listing)? {
             listing = Listing::read(self)?;
         }
         if self.dir.has_foreign_logs() {
             // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
             let closed = if stop == LastStop::Clean { listing.logs.last().copied() } else { None };
-            gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
+            offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             listing = Listing::read(self)?;
         }
         // If the files contradict the mark of a clean stop, the log is recovered like any other.
@@ -214,18 +214,20 @@ impl OpeningLog<'_> {
     /// wasn't closed.
     fn open_clean(self, listing: &Listing) -> io::Result<Option<Recovered>> {
         let Some((last, sealed)) = listing.logs.split_last() else { return Ok(None) };
-        let Some(last) = last::resume(self, listing, *last)? else { return Ok(None) };
+        let Some(last) = last_segment::resume(self, listing, *last)? else { return Ok(None) };
         if last.next_offset < self.start {
             return Ok(None);
         }
         let mut segments = Vec::with_capacity(listing.logs.len());
         for (base_offset, next) in sealed.iter().zip(&listing.logs[1..]) {
             segments.push(Arc::new(match *next <= self.start {
-                true => sealed::keep(self, *base_offset)?,
-                false => sealed::trust(self, listing, *base_offset, *next)?,
+                true => sealed_segments::keep(self, *base_offset)?,
+                false => sealed_segments::trust(self, listing, *base_offset, *next)?,
             }));
         }
-        self.assemble(segments, last, |segments, size, ends| state::closed(self, listing, segments, size, ends))
+        self.assemble(segments, last, |segments, size, ends| {
+            producers_and_epochs::closed(self, listing, segments, size, ends)
+        })
     }
 
     fn recover(self, listing: &Listing, stop: LastStop, recovery_point: Offset) -> io::Result<Recovered> {
@@ -235,7 +237,7 @@ impl OpeningLog<'_> {
         };
         // The search begins with the last segment, so an earlier one may have another gap.
         loop {
-            gap::cut(self, &gap)?;
+            lost_writes::cut(self, &gap)?;
             match self.recover_up_to_gap(&Listing::read(self)?, stop, recovery_point)? {
                 Ok(recovered) => return Ok(recovered),
                 Err(earlier) => gap = earlier,
@@ -252,7 +254,7 @@ impl OpeningLog<'_> {
         let is_process = stop == LastStop::ProcessCrash;
         // Index entries are written after their batches, but only the page cache keeps that order.
         let trusted = if is_process { Trusted::Indexed } else { Trusted::Below(recovery_point) };
-        let logs = last::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
+        let logs = last_segment::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
         let Some((last_base, sealed)) = logs.split_last() else {
             return self.begin_at(listing, vec![], self.start).map(Ok);
         };
@@ -261,7 +263,7 @@ impl OpeningLog<'_> {
         // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastStop::PowerFailure && self.has_recovery_point;
         let crash = CrashState { recovery_point, may_have_gaps };
-        let last = match last::verify(self, listing, *last_base, trusted, &crash)? {
+        let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,
             Err(gap) => return Ok(Err(gap)),
         };
@@ -272,9 +274,11 @@ impl OpeningLog<'_> {
         let mut segments = Vec::with_capacity(logs.len());
         for (base_offset, next) in sealed.iter().zip(&logs[1..]) {
             let segment = match () {
-                () if *next <= self.start => sealed::keep(self, *base_offset)?,
-                () if is_process || *next <= recovery_point => sealed::trust(self, listing, *base_offset, *next)?,
-                () => match sealed::recover(self, listing, *base_offset, *next, &crash)? {
+                () if *next <= self.start => sealed_segments::keep(self, *base_offset)?,
+                () if is_process || *next <= recovery_point => {
+                    sealed_segments::trust(self, listing, *base_offset, *next)?
+                }
+                () => match sealed_segments::recover(self, listing, *base_offset, *next, &crash)? {
                     Ok(segment) => segment,
                     Err(gap) => return Ok(Err(gap)),
                 },
@@ -307,7 +311,7 @@ impl OpeningLog<'_> {
         last: LastSegment,
     ) -> io::Result<Recovered> {
         let recovered = self.assemble(segments, last, |segments, size, ends| {
-            state::rebuild(self, listing, segments, size, ends).map(Some)
+            producers_and_epochs::rebuild(self, listing, segments, size, ends).map(Some)
         })?;
         Ok(recovered.expect("the closure returns a state"))
     }

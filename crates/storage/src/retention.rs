@@ -9,6 +9,8 @@
 //! doesn't stay longer because its segment has younger ones. A record without a timestamp is as old as the time at which it was
 //! written, and a segment without any timestamp as old as its file.
 
+pub(crate) mod append_times;
+
 use std::ops::Range;
 use std::sync::Arc;
 

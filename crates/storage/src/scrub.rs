@@ -9,23 +9,23 @@
 //!
 //! - Only sealed segments are checked, and only if they are on disk.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
-//! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own ([`restore`]).
-//! - No deleted key comes back, even if no replica has its tombstone any more ([`deleted`]).
-//! - The files are replaced as by a compaction ([`crate::compaction::swap`]), so a crash leaves the damaged segment or the repaired one.
+//! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own ([`restore_records`]).
+//! - No deleted key comes back, even if no replica has its tombstone any more ([`deleted_keys`]).
+//! - The files are replaced as by a compaction ([`crate::compaction::segment_swap`]), so a crash leaves the damaged segment or the repaired one.
 //!
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
-mod deleted;
+mod abort_markers;
+mod bad_sectors;
+mod damage_survey;
+mod deleted_keys;
 mod error;
-mod intact;
-mod markers;
-mod progress;
-mod readable;
+mod intact_records;
+mod progress_checkpoint;
 mod repair;
-mod replica;
-mod restore;
-mod run;
-mod survey;
+mod repair_options;
+mod replica_reader;
+mod restore_records;
 
 use std::io;
 use std::path::PathBuf;
@@ -36,18 +36,19 @@ use record::Offset;
 
 use crate::compaction::Pace;
 use crate::config::LogConfig;
-use crate::dir::LogDir;
-use crate::epochs::LeaderEpochs;
+use crate::files::{self, offset_gaps};
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::LogDir;
 use crate::producers::LastBatches;
 use crate::reader::LogReader;
+use crate::recovery;
 use crate::segment::{Damage, Segment};
-use crate::{files, gaps, recovery};
+use damage_survey::Survey;
 use repair::Repair;
-use survey::Survey;
 
+pub use damage_survey::LostRecords;
 pub use error::RepairError;
-pub use run::{ReadReplica, RepairRun, ReplicaRecords};
-pub use survey::LostRecords;
+pub use repair_options::{ReadReplica, RepairRun, ReplicaRecords};
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
@@ -156,7 +157,7 @@ impl Scrub {
             }
             DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG))?
         };
-        let may_have_gaps = gaps::are_allowed(disk, log)?;
+        let may_have_gaps = offset_gaps::are_allowed(disk, log)?;
         Survey::of(segment, end, &file, may_have_gaps, pace).map(Some)
     }
 

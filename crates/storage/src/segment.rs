@@ -1,18 +1,28 @@
 //! One segment of a log: a file of batches and its two indexes.
 
+pub(crate) mod active;
+pub(crate) mod header_replay;
+pub(crate) mod header_scan;
+pub(crate) mod index;
+pub(crate) mod indexer;
+pub(crate) mod offset_lookup;
+pub(crate) mod pending_batches;
+pub(crate) mod removed_batches;
+pub(crate) mod retirement;
+pub(crate) mod roll;
+
 use std::io;
 use std::sync::{Arc, OnceLock};
 
 use host::File;
 use record::{Offset, Timestamp};
 
-use crate::closed::ClosedSegment;
-use crate::end::LogPosition;
 use crate::files::SegmentFileKind;
-use crate::index::{Index, OffsetEntry, TimeEntry};
-use crate::open_files::{LazyFile, LogFiles, ReadMode};
+use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
+use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::transactions::TransactionIndex;
+use index::{Index, OffsetEntry, TimeEntry};
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one: readers take
 /// that from the end of the log. Its files are opened on first use.
@@ -34,6 +44,15 @@ pub(crate) struct Segment {
     /// `true` if a compaction has written the segment while its log was open. Positions in the segments that it replaced may still be
     /// around.
     is_compacted: bool,
+}
+
+/// The sizes of a segment and of its indexes, with which the segment is opened without a look at its files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ClosedSegment {
+    pub(crate) base_offset: Offset,
+    pub(crate) size: u32,
+    pub(crate) offset_entries: u32,
+    pub(crate) time_entries: u32,
 }
 
 /// The largest timestamp of a range of offsets, and the first batch that has it.

@@ -1,16 +1,16 @@
 //! The transactions in a log (KIP-98): those that hold back the last stable offset, those that were aborted, and the producers
 //! that may begin one.
 
-mod aborted;
-mod end;
-mod enrolments;
-mod note;
-mod unstable;
+mod aborted_index;
+mod end_marker;
+mod index_checksum;
+mod last_stable_offset;
+mod verification;
 
-pub use aborted::AbortedTransaction;
-pub(crate) use aborted::{TransactionIndex, encode as encode_aborted, is_loss, pick};
-pub use end::{StaleEnd, TransactionEnd};
-pub use enrolments::Enrolment;
-pub(crate) use enrolments::Enrolments;
-pub(crate) use note::IndexNote;
-pub(crate) use unstable::Unstable;
+pub use aborted_index::AbortedTransaction;
+pub(crate) use aborted_index::{TransactionIndex, encode as encode_aborted, is_loss, pick};
+pub use end_marker::{StaleEnd, TransactionEnd};
+pub(crate) use index_checksum::IndexNote;
+pub(crate) use last_stable_offset::Unstable;
+pub use verification::Enrolment;
+pub(crate) use verification::Enrolments;

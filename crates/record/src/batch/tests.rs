@@ -1,5 +1,5 @@
 use super::*;
-use crate::samples::{three_records, with_header};
+use crate::test_batches::{three_records, with_header};
 use crate::{Compression, Offset};
 
 #[test]

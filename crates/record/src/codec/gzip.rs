@@ -7,7 +7,7 @@ use flate2::write::GzEncoder;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output::{Output, PIECE_LEN};
+use super::output_buffer::{Output, PIECE_LEN};
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
     // One byte more than allowed distinguishes data that is too long from data that just fits.

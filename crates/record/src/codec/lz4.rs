@@ -17,7 +17,7 @@ use twox_hash::XxHash32;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output::Output;
+use super::output_buffer::Output;
 
 const MAGIC: [u8; 4] = 0x184D_2204u32.to_le_bytes();
 /// The flags in the header of the LZ4 frames that are written: version 1 and independent blocks. There are no checksums, because

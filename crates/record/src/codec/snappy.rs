@@ -9,7 +9,7 @@ use snap::raw::{Decoder, Encoder, decompress_len, max_compress_len};
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output::Output;
+use super::output_buffer::Output;
 
 const XERIAL_MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const XERIAL_HEADER_LEN: usize = 16;

@@ -2,7 +2,7 @@
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output::{Output, PIECE_LEN};
+use super::output_buffer::{Output, PIECE_LEN};
 use super::{gzip, lz4, snappy, zstd};
 
 /// The records of a batch, which are decompressed piece by piece.

@@ -10,7 +10,7 @@ use zstd::zstd_safe::compress_bound;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output::{Output, PIECE_LEN};
+use super::output_buffer::{Output, PIECE_LEN};
 
 /// The largest accepted window of a frame, as a power of two: 128 MiB. The highest levels of zstd write such frames, and Apache
 /// Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.

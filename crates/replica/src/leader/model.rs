@@ -12,12 +12,12 @@
 //! seed notices.
 
 mod controller;
-mod node;
-mod rule;
-mod world;
+mod replica;
+mod safety_rules;
+mod simulation;
 
-use rule::Rule;
-use world::World;
+use safety_rules::Rule;
+use simulation::World;
 
 /// All rules, each with a seed that is known to notice when it is broken.
 const RULES: [(Rule, u64); 16] = [

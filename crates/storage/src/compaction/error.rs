@@ -4,7 +4,7 @@ use std::io;
 
 use record::{Offset, RecordError};
 
-use crate::io_errors::{is_out_of_descriptors, is_storage_full};
+use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::read_error::ReadError;
 
 /// The reason why a compaction ended before its time. The log has all records that it needs, and some segments may be compacted

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use record::{Batch, BatchHeader, Offset, ProducerId, RecordError};
 
 use super::error::CompactionError;
-use super::source::RECORD_LIMITS;
+use super::segment_reader::RECORD_LIMITS;
 use crate::transactions::AbortedTransaction;
 
 /// The transactions whose batches a compaction has read so far, and whose markers it has not reached yet.

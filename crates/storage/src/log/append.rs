@@ -9,14 +9,14 @@ use smallvec::SmallVec;
 
 use super::Log;
 use super::flush::CloseError;
-use crate::active::ActiveSegment;
-use crate::dir::LogDirFailed;
-use crate::end::LogPosition;
+use crate::files::io_errors::is_storage_full;
 use crate::files::{self, Durable};
-use crate::group::BatchGroup;
-use crate::io_errors::is_storage_full;
+use crate::log_dir::LogDirFailed;
+use crate::log_position::LogPosition;
 use crate::producers::{SequenceCheck, SequenceError, snapshot};
 use crate::segment::Segment;
+use crate::segment::active::ActiveSegment;
+use crate::segment::pending_batches::BatchGroup;
 
 /// The result of appending one batch.
 #[derive(Clone, Debug, PartialEq, Eq)]

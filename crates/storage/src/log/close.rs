@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use super::Log;
 use super::flush::CloseError;
-use crate::closed::{self, ClosedLog, ClosedSegment};
-use crate::epochs::LeaderEpochs;
 use crate::files::Durable;
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::closed_logs::{self, ClosedLog};
 use crate::producers::snapshot;
 use crate::recovery;
+use crate::segment::ClosedSegment;
 
 impl Log {
     /// Closes the log: makes everything durable, with a snapshot of the producers, so that the next start needs no recovery.
@@ -116,7 +117,7 @@ impl Log {
         let bases = segments.iter().map(|segment| segment.base_offset);
         Ok(Some(ClosedLog {
             topic_id: self.dir.topic_id(self.name())?,
-            fingerprint: closed::fingerprint(self.dir.disk(), self.files().dir(), bases)?,
+            fingerprint: closed_logs::fingerprint(self.dir.disk(), self.files().dir(), bases)?,
             segments,
             next_offset: self.next_offset,
             unindexed_bytes,

@@ -7,9 +7,9 @@ use host::File;
 use record::Timestamp;
 
 use super::Log;
-use crate::dir::{LogDir, LogDirFailed};
-use crate::end::LogPosition;
-use crate::open_files::LogFiles;
+use crate::files::open_files::LogFiles;
+use crate::log_dir::{LogDir, LogDirFailed};
+use crate::log_position::LogPosition;
 
 /// The error of closing or flushing a log, after which not everything is durable. The next start recovers the log.
 #[derive(Debug, thiserror::Error)]
@@ -41,7 +41,7 @@ impl Flush {
         // A failed sync may have dropped the pages, and a second one would report success. So it fails the directory.
         self.files.iter().try_for_each(|file| self.dir.watch_sync(file.sync_data()))?;
         #[cfg(test)]
-        if crate::planted::is(crate::planted::Bug::SkipDirectoryFsync) {
+        if crate::planted_bugs::is(crate::planted_bugs::Bug::SkipDirectoryFsync) {
             return Ok(());
         }
         let Some(files) = &self.names else { return Ok(()) };

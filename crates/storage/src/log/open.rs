@@ -6,7 +6,7 @@ use record::Uuid;
 
 use super::Log;
 use crate::config::LogConfig;
-use crate::dir::{LastStop, LogDir};
+use crate::log_dir::{LastStop, LogDir};
 use crate::recovery::{self, OpenError, Syncs};
 
 impl Log {

@@ -10,11 +10,11 @@ use record::{
 
 use super::append::{AppendError, AppendOutcome, Outcomes};
 use super::writer::Log;
-use crate::aborted;
-use crate::end::LogPosition;
-use crate::open_files::ReadMode;
+use crate::files::open_files::ReadMode;
+use crate::log_position::LogPosition;
 use crate::producers::{SequenceCheck, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
+use crate::reader::aborted_transactions;
 use crate::reader::{LogReader, ReadOptions};
 use crate::transactions::{AbortedTransaction, Enrolment, StaleEnd, TransactionEnd, is_loss};
 
@@ -167,7 +167,7 @@ impl Log {
 
     fn rebuild_aborted(&self) -> io::Result<()> {
         let (list, end) = (self.shared.segments.load(), self.active.end(self.next_offset));
-        self.active.segment().transactions.replace(&aborted::in_last(list.all(), end.position)?)
+        self.active.segment().transactions.replace(&aborted_transactions::in_last(list.all(), end.position)?)
     }
 
     /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether entries are lost. If

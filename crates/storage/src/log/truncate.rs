@@ -8,25 +8,25 @@ use std::sync::Arc;
 use record::Offset;
 
 use super::{AppendError, Log};
-use crate::aborted;
-use crate::active::ActiveSegment;
-use crate::append_times::AppendTimes;
-use crate::end::LogPosition;
+use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
+use crate::files::offset_gaps;
+use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable};
-use crate::gaps;
-use crate::index::TimeEntry;
-use crate::indexer::Indexer;
-use crate::io_errors::{is_out_of_descriptors, is_storage_full};
-use crate::open_files::ReadMode;
+use crate::log_position::LogPosition;
 use crate::producers::Producers;
 use crate::producers::snapshot::NewestSnapshot;
 use crate::read_error::ScanError;
-use crate::retire::keep::Keep;
-use crate::retire::{RetiredRange, retire_keeping};
-use crate::scan::{LocatedBatch, Scan};
+use crate::reader::aborted_transactions;
+use crate::reader::timestamp_lookup;
+use crate::retention::append_times::AppendTimes;
+use crate::segment::active::ActiveSegment;
+use crate::segment::header_scan::{LocatedBatch, Scan};
+use crate::segment::index::TimeEntry;
+use crate::segment::indexer::Indexer;
+use crate::segment::removed_batches::Keep;
+use crate::segment::retirement::{RetiredRange, retire_keeping};
 use crate::segment::{Damage, Segment};
-use crate::shared::SegmentList;
-use crate::timestamps;
+use crate::shared_log::SegmentList;
 use crate::transactions::is_loss;
 
 /// The place at which a log is truncated. `index` is the number of the segment that is cut, from 0 for the oldest one. `end` is
@@ -102,7 +102,7 @@ impl Log {
         }
         // Everything that vouches for the removed offsets falls first, durably: new records get these offsets.
         self.lower_recovery_point(cut.end)?;
-        self.refusable(gaps::truncate(self.dir.disk(), &self.path(), cut.end.offset))?;
+        self.refusable(offset_gaps::truncate(self.dir.disk(), &self.path(), cut.end.offset))?;
         self.dir.watch(AppendTimes::truncate_file(self.dir.disk(), &self.path(), cut.end.offset, Durable::Yes))?;
         let had_damage = !self.shared.segments.load().all()[cut.index].damage().is_empty();
         let segment = cut.end.segment;
@@ -326,7 +326,7 @@ impl Log {
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
         let mut sealed = shared.sealed();
         sealed.truncations += 1;
-        gaps::truncate(disk, &path, offset)?;
+        offset_gaps::truncate(disk, &path, offset)?;
         self.unflushed.truncations += 1;
         self.remove_snapshots_above(Offset(-1))?;
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
@@ -344,7 +344,7 @@ impl Log {
         // The recovery point lies in this segment, so its name must be durable.
         disk.sync_dir(&path)?;
         self.unflushed.names = false;
-        (self.producers, self.epochs) = (Producers::default(), crate::epochs::LeaderEpochs::default());
+        (self.producers, self.epochs) = (Producers::default(), crate::leader_epochs::LeaderEpochs::default());
         self.shared.unstable.replace(std::iter::empty());
         self.epochs.store(disk, &path, Durable::Yes)?;
         // Readers see the new log only when all of it is on disk.
@@ -376,7 +376,9 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
     segment.offset_index.truncate(|entry| is_below(entry.relative_offset) && entry.position < end.position)?;
     segment.time_index.truncate(|entry| is_below(entry.relative_offset))?;
     match segment.transactions.truncate(end.offset) {
-        Err(error) if is_loss(&error) => segment.transactions.replace(&aborted::in_last(segments, end.position)?),
+        Err(error) if is_loss(&error) => {
+            segment.transactions.replace(&aborted_transactions::in_last(segments, end.position)?)
+        }
         truncated => truncated,
     }
 }
@@ -391,7 +393,7 @@ fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Indexe
         Some(entry) => segment.agrees(entry, end)?,
         None => true,
     };
-    let largest = match timestamps::find_largest(segment, Offset(i64::MAX), end) {
+    let largest = match timestamp_lookup::find_largest(segment, Offset(i64::MAX), end) {
         Ok(Some(largest)) => segment.scan(largest.position, end).next(),
         Ok(None) => Ok(None),
         Err(error) => Err(error),

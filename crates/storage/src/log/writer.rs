@@ -5,21 +5,21 @@ use std::sync::Arc;
 
 use record::{LeaderEpoch, Offset, Timestamp};
 
-use super::snapshots::LastSnapshot;
+use super::snapshot_schedule::LastSnapshot;
 use super::unflushed::Unflushed;
-use crate::active::ActiveSegment;
 use crate::compaction::Compaction;
 use crate::config::LogConfig;
-use crate::dir::LogDir;
-use crate::epochs::LeaderEpochs;
-use crate::open_files::LogFiles;
-use crate::producers::limit::LogProducerIds;
+use crate::files::open_files::LogFiles;
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::LogDir;
+use crate::producers::id_limit::LogProducerIds;
 use crate::producers::{ActiveProducer, Producers};
 use crate::reader::LogReader;
 use crate::recovery::{Durability, Recovered};
 use crate::scrub::Scrub;
 use crate::segment::Damage;
-use crate::shared::{SegmentList, SharedLog};
+use crate::segment::active::ActiveSegment;
+use crate::shared_log::{SegmentList, SharedLog};
 use crate::transactions::Enrolments;
 
 /// The writer of one partition's log, which also truncates and flushes it. There is only one per log, and callers keep it behind

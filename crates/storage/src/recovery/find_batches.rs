@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset};
 
-use crate::read_at::ReadAt;
-use crate::scan::is_plausible;
+use crate::files::read_at::ReadAt;
+use crate::segment::header_scan::is_plausible;
 
 /// The batches and the damage that were found in a range of a segment.
 #[derive(Debug, PartialEq, Eq)]

@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use host::File;
 use record::Offset;
 
-use super::opening::OpeningLog;
+use super::context::OpeningLog;
 use crate::files;
-use crate::retire::keep::{Keep, numbered};
+use crate::segment::removed_batches::{Keep, numbered};
 
 /// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that readers
 /// no longer get. Does nothing if the same bytes were copied before.

@@ -6,27 +6,27 @@ use std::sync::Arc;
 
 use record::Offset;
 
-use super::deleted::{LastValues, Replacements, Search};
+use super::abort_markers::AbortMarkers;
+use super::damage_survey::LostRecords;
+use super::deleted_keys::{LastValues, Replacements, Search};
 use super::error::RepairError;
-use super::intact::IntactRecords;
-use super::markers::AbortMarkers;
-use super::replica::unreadable;
-use super::restore::Restore;
-use super::run::RepairRun;
-use super::survey::LostRecords;
-use crate::closed::ClosedSegment;
-use crate::compaction::output::{self, Output};
-use crate::compaction::source::SegmentSource;
-use crate::compaction::swap;
+use super::intact_records::IntactRecords;
+use super::repair_options::RepairRun;
+use super::replica_reader::unreadable;
+use super::restore_records::Restore;
+use crate::compaction::segment_reader::SegmentSource;
+use crate::compaction::segment_swap;
+use crate::compaction::segment_writer::{self, Output};
 use crate::config::LogConfig;
-use crate::dir::LogDir;
-use crate::epochs::LeaderEpochs;
-use crate::open_files::ReadMode;
+use crate::files::offset_gaps;
+use crate::files::open_files::ReadMode;
+use crate::leader_epochs::LeaderEpochs;
+use crate::log_dir::LogDir;
 use crate::producers::LastBatches;
 use crate::reader::LogReader;
-use crate::segment::Segment;
+use crate::recovery;
+use crate::segment::{ClosedSegment, Segment};
 use crate::transactions::AbortedTransaction;
-use crate::{gaps, recovery};
 
 /// One attempt to repair a segment.
 pub(super) struct Repair<'a> {
@@ -91,7 +91,7 @@ impl Repair<'_> {
     fn remove_from_older_segments(&self, deleted: &LastValues) -> Result<(), RepairError> {
         let Some(end) = deleted.end() else { return Ok(()) };
         // Durable before a segment loses records. Otherwise recovery would take the gaps for lost writes.
-        self.dir.watch(gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
+        self.dir.watch(offset_gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
         let (list, end) = (self.reader.segment_list(), end.min(self.segment.base_offset));
         let segments = list.from(self.reader.log_start_offset());
         for segment in segments.iter().take_while(|segment| segment.base_offset < end) {
@@ -130,11 +130,11 @@ impl Repair<'_> {
         if restore.has_gaps {
             let (disk, log) = (self.dir.disk(), segment.files().dir());
             // In a log that has no gaps, a missing record means that the other replica has lost it, too.
-            if !run.is_compacted && !gaps::are_allowed(disk, log)? {
+            if !run.is_compacted && !offset_gaps::are_allowed(disk, log)? {
                 return Err(RepairError::Replica("it lacks some of the records".to_owned()));
             }
             // Durable before the swap. Otherwise recovery would take the gaps for lost writes.
-            self.dir.watch(gaps::allow_below(disk, log, self.end))?;
+            self.dir.watch(offset_gaps::allow_below(disk, log, self.end))?;
         }
         Ok(())
     }
@@ -162,7 +162,7 @@ impl Repair<'_> {
         let mut output = Output::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
         let replaced = write(&mut output)
             .and_then(|()| output.finish(None)?.map(|written| self.swap(segment, &written)).transpose());
-        replaced.inspect_err(|_| output::discard(self.dir, shared, segment))
+        replaced.inspect_err(|_| segment_writer::discard(self.dir, shared, segment))
     }
 
     /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.
@@ -170,7 +170,7 @@ impl Repair<'_> {
         let kept = recovery::quarantine_path(self.dir, self.config, segment)?;
         // The swap moves the damaged file only when the next start would complete it, so the log always has the segment.
         let (replaced, set_aside) = (std::slice::from_ref(segment), || recovery::set_aside(self.dir, segment, &kept));
-        swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
+        segment_swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
         Ok(kept)
     }
 }

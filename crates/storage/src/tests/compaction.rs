@@ -1,5 +1,8 @@
 //! Tests which records a compaction keeps, that readers and lookups find them, and mistakes that other log cleaners made.
 
+mod crashes;
+mod transactions;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};

@@ -1,6 +1,8 @@
 //! Tests that DeleteRecords, `retention.ms` and `retention.bytes` raise the log start offset as far as they should, and that
 //! segments below it leave the log.
 
+mod by_time;
+
 use host::sim::{Failure, Fault, OpKind, Subset};
 use host::{Disk, SimDisk};
 use proptest::collection::vec;

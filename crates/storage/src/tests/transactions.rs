@@ -1,6 +1,8 @@
 //! Tests that consumers of committed records see exactly those of committed transactions: with any order of transactions, after a
 //! restart or a crash, and on followers.
 
+mod aborted_indexes;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use host::SimDisk;

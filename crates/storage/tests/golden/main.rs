@@ -2,15 +2,15 @@
 //! `tests/golden` describes the directories and how they were made.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "the tests copy and compare files themselves")]
 
-mod expected;
-mod kept;
+mod expected_records;
 mod producers;
+mod unchanged_files;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use expected::{Expected, Topic, data_records};
+use expected_records::{Expected, Topic, data_records};
 use host::Disk;
 use ottla_storage::{LastStop, Log, LogConfig, LogDir, LogReader, ReadOptions};
 use record::{Offset, Timestamp};

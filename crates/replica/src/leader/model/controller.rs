@@ -2,7 +2,7 @@
 
 use record::{BrokerId, LeaderEpoch};
 
-use super::rule::Rule;
+use super::safety_rules::Rule;
 use crate::{Alteration, AlterationOutcome, Term};
 
 /// The cluster metadata after one change.

@@ -1,0 +1,107 @@
+//! The simulated page cache: the visible state, the durable state, and the changes in between.
+
+use super::directory_tree::Tree;
+use super::operations::{Change, Inode, Op};
+use super::surviving_changes::Subset;
+
+/// The guarantees that a simulated disk gives after a power failure, besides keeping synced contents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CrashModel {
+    /// The guarantees of POSIX: a name is durable only after a sync of its directory. Before that, any of the name changes may
+    /// survive.
+    Posix,
+    /// The guarantees of ext4's journal: name changes become durable in the order in which they were made. Syncing a file or
+    /// directory makes the name changes durable that concern it, and all before them.
+    Ext4,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Cache {
+    model: CrashModel,
+    visible: Tree,
+    durable: Tree,
+    pending: Vec<Change>,
+    next_inode: u64,
+    /// The number of power failures of this disk so far. It identifies the page cache.
+    boots: u64,
+}
+
+impl Cache {
+    pub(super) fn new(model: CrashModel) -> Cache {
+        let Inode(root) = Tree::ROOT.inode;
+        let next_inode = root + 1;
+        Cache { model, visible: Tree::default(), durable: Tree::default(), pending: Vec::new(), next_inode, boots: 0 }
+    }
+
+    pub(super) fn visible(&self) -> &Tree {
+        &self.visible
+    }
+
+    /// Returns the changes of the simulated disk that no sync has covered, the oldest first.
+    pub(super) fn pending(&self) -> &[Change] {
+        &self.pending
+    }
+
+    /// Returns an unused number for a new file or directory.
+    pub(super) fn next_inode(&self) -> Inode {
+        Inode(self.next_inode)
+    }
+
+    pub(super) fn boots(&self) -> u64 {
+        self.boots
+    }
+
+    pub(super) fn apply(&mut self, op: &Op) {
+        match op {
+            Op::Change(change) => self.change(change),
+            Op::Sync(inode) => {
+                let covered = self.take_covered(*inode);
+                covered.iter().for_each(|change| self.durable.apply(change));
+            }
+            // Linux marks the pages as clean after a failed write-back, so no later sync writes them.
+            Op::FailedSync(inode) => drop(self.take_covered(*inode)),
+            Op::SyncAll => {
+                let covered = std::mem::take(&mut self.pending);
+                covered.iter().for_each(|change| self.durable.apply(change));
+            }
+            Op::FailedSyncAll => self.pending.clear(),
+        }
+    }
+
+    fn change(&mut self, change: &Change) {
+        if let Change::Link { entry, .. } = change {
+            self.next_inode = self.next_inode.max(entry.inode.0 + 1);
+        }
+        self.visible.apply(change);
+        self.pending.push(change.clone());
+    }
+
+    /// Removes and returns the pending changes that a sync of `inode` makes durable.
+    fn take_covered(&mut self, inode: Inode) -> Vec<Change> {
+        let journal_end = self.journal_end(inode);
+        let mut index = 0;
+        let covered = self.pending.extract_if(.., |change| {
+            index += 1;
+            change.is_in(inode) || (index <= journal_end && change.is_naming())
+        });
+        covered.collect()
+    }
+
+    /// Returns the number of pending changes up to the last one that gives `inode` a name or changes a name in the directory
+    /// `inode`. With ext4's journal, a sync of `inode` makes all name changes among them durable. Returns 0 for
+    /// [`CrashModel::Posix`], which has no journal.
+    fn journal_end(&self, inode: Inode) -> usize {
+        let concerns = |change: &Change| change.is_naming() && (change.is_in(inode) || change.names(inode));
+        match self.model {
+            CrashModel::Posix => 0,
+            CrashModel::Ext4 => self.pending.iter().rposition(concerns).map_or(0, |last| last + 1),
+        }
+    }
+
+    pub(super) fn power_failure(&self, subset: Subset) -> Cache {
+        let mut tree = self.durable.clone();
+        let in_order = self.model == CrashModel::Ext4;
+        subset.survivors(&self.pending, in_order).iter().for_each(|change| tree.apply(change));
+        Cache { visible: tree.clone(), durable: tree, pending: Vec::new(), boots: self.boots + 1, ..*self }
+    }
+}

@@ -1,0 +1,96 @@
+//! Tests that a batch without some of its records still has its offsets, its producer's state and all other records.
+
+use proptest::collection::vec;
+use proptest::option;
+use proptest::prelude::*;
+
+use super::*;
+use crate::test_batches::{OwnedRecord, any_codec, any_records, build, three_records, with_header};
+use crate::{Header, Offset, Record};
+
+const LIMITS: Limits = Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 0 };
+
+fn owned(record: &Record<'_>) -> (i64, OwnedRecord) {
+    let header = |Header { key, value }: Header<'_>| (key.to_vec(), value.map(<[u8]>::to_vec));
+    let copy = OwnedRecord {
+        timestamp: record.timestamp.0,
+        key: record.key.map(<[u8]>::to_vec),
+        value: record.value.map(<[u8]>::to_vec),
+        headers: record.headers.map(header).collect(),
+    };
+    (record.offset.0, copy)
+}
+
+fn records_of(bytes: &[u8]) -> Vec<(i64, OwnedRecord)> {
+    let batch = Batch::parse(bytes).unwrap();
+    assert!(batch.crc_ok() && batch.bytes().len() == bytes.len());
+    batch.records(&LIMITS, &mut Vec::new()).unwrap().map(|record| owned(&record.unwrap())).collect()
+}
+
+fn rebuild(bytes: &[u8], keeps: &[bool], delete_horizon: Option<Timestamp>) -> Vec<u8> {
+    let (batch, mut scratch) = (Batch::parse(bytes).unwrap(), Vec::new());
+    StoredRecords::open(&batch, &LIMITS, &mut scratch).unwrap().rebuild(keeps, delete_horizon).unwrap()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(200))]
+
+    #[test]
+    fn only_the_removed_records_are_missing(
+        records in any_records(),
+        codec in any_codec(),
+        keeps in vec(any::<bool>(), 40),
+        horizon in option::of(any::<i64>()),
+    ) {
+        let bytes = with_header(&build(codec, &records), |header| header.base_offset = Offset(70));
+        let keeps = &keeps[..records.len()];
+        let rebuilt = rebuild(&bytes, keeps, horizon.map(Timestamp));
+        let kept = records_of(&bytes).into_iter().zip(keeps).filter(|(_, keeps)| **keeps).map(|(record, _)| record);
+        let kept: Vec<_> = kept.collect();
+        prop_assert_eq!(&records_of(&rebuilt), &kept);
+        let (before, after) = (*Batch::parse(&bytes).unwrap().header(), *Batch::parse(&rebuilt).unwrap().header());
+        prop_assert_eq!(after.last_offset(), before.last_offset());
+        prop_assert_eq!(after.attributes.compression(), before.attributes.compression());
+        prop_assert_eq!(after.delete_horizon(), horizon.map(Timestamp));
+        if let Some(largest) = kept.iter().map(|(_, record)| record.timestamp).max() {
+            prop_assert_eq!(after.max_timestamp.0, largest);
+        }
+        // A second compaction keeps the horizon.
+        let again = rebuild(&rebuilt, &vec![true; kept.len()], None);
+        prop_assert_eq!(&records_of(&again), &kept);
+        prop_assert_eq!(Batch::parse(&again).unwrap().header().delete_horizon(), horizon.map(Timestamp));
+    }
+}
+
+#[test]
+fn a_batch_without_records_keeps_its_offsets_and_sequence_numbers() {
+    for codec in Compression::ALL {
+        let bytes = with_header(&three_records(codec), |header| header.base_offset = Offset(5));
+        let before = *Batch::parse(&bytes).unwrap().header();
+        let emptied = emptied(&before);
+        let after = *Batch::parse(&emptied).unwrap().header();
+        assert_eq!((emptied.len(), records_of(&emptied)), (HEADER_LEN, vec![]));
+        assert_eq!((after.base_offset, after.last_offset()), (Offset(5), Offset(7)));
+        assert_eq!((after.producer_id, after.last_sequence()), (before.producer_id, before.last_sequence()));
+        assert_eq!(
+            (after.partition_leader_epoch, after.max_timestamp),
+            (before.partition_leader_epoch, Timestamp(1002))
+        );
+        assert!(
+            StoredRecords::open(&Batch::parse(&emptied).unwrap(), &LIMITS, &mut Vec::new())
+                .unwrap()
+                .iter()
+                .next()
+                .is_none()
+        );
+    }
+}
+
+#[test]
+fn the_time_of_the_append_stays_the_timestamp_of_all_records() {
+    let bytes = with_header(&three_records(Compression::None), |header| {
+        (header.attributes, header.max_timestamp) = (header.attributes.with_log_append_time(), Timestamp(9_000));
+    });
+    let rebuilt = rebuild(&bytes, &[true, false, true], Some(Timestamp(5)));
+    assert_eq!(records_of(&rebuilt).iter().map(|(_, record)| record.timestamp).collect::<Vec<_>>(), [9_000; 2]);
+}

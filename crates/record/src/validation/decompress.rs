@@ -1,0 +1,56 @@
+//! The checks of a produced batch for which its compressed records must be read.
+
+use super::invalid_batch::Invalid;
+use super::produce_rules::{Rules, TimestampType};
+use super::produced_batch::ProducedBatch;
+use super::recompress::recompress;
+use super::record_scan::walk_compressed;
+use crate::batch::header::BatchHeader;
+use crate::codec::Compression;
+
+impl Rules {
+    /// Returns whether [`open`] must read the records of a batch that [`validate`](crate::validate()) has accepted.
+    ///
+    /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the topic has
+    /// another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to check the topic's
+    /// bounds.
+    pub fn must_open(&self, header: &BatchHeader) -> bool {
+        match header.attributes.compression() {
+            Ok(compression) if self.recompresses(compression) => true,
+            Ok(Compression::None) | Err(_) => false,
+            Ok(_) => self.keys_required || !self.has_sufficient_times(header),
+        }
+    }
+
+    /// Returns whether `max_timestamp` in the header can be stored without reading the compressed records. That is wrong for a
+    /// largest timestamp that is unset or below the first one.
+    fn has_sufficient_times(&self, header: &BatchHeader) -> bool {
+        let BatchHeader { base_timestamp, max_timestamp, .. } = *header;
+        let looks_right = max_timestamp.0 > 0 && max_timestamp >= base_timestamp;
+        let is_in_bounds = self.timestamp_before_max_ms == i64::MAX && self.allows(max_timestamp);
+        self.timestamp_type == TimestampType::LogAppendTime || self.headers_are_right && looks_right && is_in_bounds
+    }
+}
+
+/// Reads the records of `batch`, and changes the batch to what `rules` require in the log: the largest timestamp in the header,
+/// and the codec of the topic. The size of the uncompressed records is subtracted from `left`, even if the batch is rejected. A
+/// rejected batch is unchanged.
+///
+/// # Errors
+/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left` bytes.
+pub fn open(batch: &mut ProducedBatch<'_>, rules: &Rules, left: &mut usize) -> Result<(), Invalid> {
+    let header = *batch.header();
+    let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+    // Recompression reads and checks the records, too, so they are decompressed only once.
+    if rules.recompresses(compression) {
+        *batch = recompress(batch, rules, left)?;
+        return Ok(());
+    }
+    let largest = walk_compressed(&header, compression, batch.body(), rules, left)?;
+    let (attributes, max_timestamp) = rules.stored_fields(header.attributes, largest);
+    batch.set_header(BatchHeader { attributes, max_timestamp, ..header });
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,65 @@
+//! The change of a produced batch to the codec of its topic, if `compression.type` is not `producer`.
+//!
+//! The records stay the same, byte for byte. In the header only the codec, the length, the checksum and the largest timestamp
+//! change: a retried batch is recognised by its producer id, epoch and sequence numbers.
+
+use super::invalid_batch::Invalid;
+use super::produce_rules::Rules;
+use super::produced_batch::ProducedBatch;
+use super::record_scan::walk;
+use crate::batch::header::{BatchHeader, HEADER_LEN};
+use crate::codec::{CodecError, Compression, Limits, decompress};
+
+/// Returns `batch` in the codec that `rules` require. [`validate`](crate::validate()) has accepted the batch under the same
+/// rules; compressed records are checked only here. The size of the uncompressed records is subtracted from `left`, even if the
+/// batch is rejected.
+///
+/// # Errors
+/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left` bytes; no more
+/// memory is used for them. The new batch must meet the same size limits as the old one.
+pub(crate) fn recompress(
+    batch: &ProducedBatch<'_>,
+    rules: &Rules,
+    left: &mut usize,
+) -> Result<ProducedBatch<'static>, Invalid> {
+    let header = *batch.header();
+    let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+    let Some(encoding) = rules.encoding.filter(|_| rules.recompresses(compression)) else {
+        return Ok(batch.clone().into_owned());
+    };
+    let mut scratch = Vec::new();
+    let (body, largest) = if compression == Compression::None {
+        *left = left
+            .checked_sub(batch.body().len())
+            .ok_or_else(|| CodecError::TooLarge { codec: Compression::None, allowed: std::mem::take(left) })?;
+        (batch.body(), header.max_timestamp)
+    } else {
+        let opened = decompress(compression, batch.body(), &limits(*left), &mut scratch);
+        *left = left.saturating_sub(match opened {
+            Ok(()) => scratch.len(),
+            Err(CodecError::TooLarge { .. }) => *left,
+            // The number of bytes before the damage is unknown, so the reserved memory counts.
+            Err(CodecError::Corrupt { .. }) => scratch.capacity(),
+        });
+        opened?;
+        (&scratch[..], walk(&header, &scratch, rules)?)
+    };
+    let mut bytes = vec![0; HEADER_LEN];
+    encoding.compress(body, &mut bytes);
+    // The producer's batch may fit and the new one not, because the topic's codec may compress less.
+    rules.check_message_size(bytes.len())?;
+    rules.check_fits_segment(bytes.len())?;
+    let attributes = header.attributes.with_compression(encoding.compression);
+    let (attributes, max_timestamp) = rules.stored_fields(attributes, largest);
+    let header = BatchHeader { attributes, max_timestamp, ..header };
+    Ok(ProducedBatch::rebuilt(header, bytes))
+}
+
+/// Returns the limits for decompressing one batch: at most `most` bytes of decompressed records. Any compression ratio is
+/// allowed, because `most` already bounds the memory.
+fn limits(most: usize) -> Limits {
+    Limits { max_decompressed_bytes: most, max_ratio: usize::MAX, ratio_free_bytes: most }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,143 @@
+//! Decides which records of a batch a compaction keeps. The rules are those of Kafka's `Cleaner`.
+
+use record::{Batch, BatchHeader, Offset, RecordError, StoredRecords, Timestamp, emptied};
+use siphasher::sip128::Hash128;
+
+use super::error::CompactionError;
+use super::key_map::KeyMap;
+use super::segment_reader::RECORD_LIMITS;
+use super::transactions::SeenTransactions;
+use crate::producers::LastBatches;
+
+/// The last offset of each key in a part of a log. Records of that part and below it are kept only if they are the last ones of
+/// their keys.
+#[derive(Debug)]
+pub(crate) struct MappedKeys {
+    pub(crate) keys: KeyMap,
+    /// The offset up to which the log was read. Later records are kept, whatever their keys are.
+    pub(crate) end: Offset,
+}
+
+/// The decision on a batch.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The batch loses nothing and is copied byte for byte.
+    Keep,
+    /// The batch is written anew with these bytes.
+    Replace(Vec<u8>),
+    /// The batch goes.
+    Drop,
+}
+
+struct FoundRecord {
+    offset: Offset,
+    /// The hash of the key; `None` without a key.
+    key: Option<Hash128>,
+    is_tombstone: bool,
+}
+
+/// The rules and the state that decide which records a compaction keeps.
+pub(crate) struct Filter<'a> {
+    pub(crate) mapped: &'a MappedKeys,
+    pub(crate) now: Timestamp,
+    /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first compaction.
+    pub(crate) delete_retention_ms: i64,
+    /// `true` if tombstones and markers stay even after their delete horizons.
+    pub(crate) keeps_deletions: bool,
+    /// The last batch of each producer, which stays without its records so that the log still tells the producer's state.
+    pub(crate) last_batches: &'a LastBatches,
+    /// The end of the part of the log that may be compacted. The batch before it stays, so that consumers get there.
+    pub(crate) end: Offset,
+    pub(crate) transactions: SeenTransactions,
+}
+
+impl Filter<'_> {
+    /// Decides on the next batch of the log. `scratch` is a buffer that all batches use one after the other.
+    pub(crate) fn judge(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, CompactionError> {
+        let header = batch.header();
+        let base_offset = header.base_offset;
+        let judged = match header.attributes.is_control() {
+            true => self.judge_control(batch, scratch),
+            false if self.transactions.see_data(batch) => Ok(self.without_records(header)),
+            // Nothing is known of these keys yet.
+            false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(Verdict::Keep),
+            false => self.judge_data(batch, scratch),
+        };
+        self.transactions.check()?;
+        judged.map_err(|error| CompactionError::Records { base_offset, error })
+    }
+
+    /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one (KAFKA-8522). The
+    /// marker gets a delete horizon once all batches of the transaction are gone, and goes at that time.
+    fn judge_control(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RecordError> {
+        let header = batch.header();
+        let is_needed = !self.transactions.see_control(batch)?;
+        match header.delete_horizon() {
+            _ if header.record_count == 0 => Ok(self.without_records(header)),
+            // Consumers need the marker as long as the log has a batch of its transaction.
+            _ if is_needed => Ok(Verdict::Keep),
+            Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
+            Some(_) => Ok(Verdict::Keep),
+            // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the marker.
+            None => {
+                let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+                let all = vec![true; header.record_count as usize];
+                records.rebuild(&all, Some(self.new_horizon())).map(Verdict::Replace)
+            }
+        }
+    }
+
+    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RecordError> {
+        let header = batch.header();
+        let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+        let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| !self.has_passed(horizon));
+        let mut found = Vec::new();
+        for record in records.iter() {
+            let record = record?;
+            let key = record.key.map(|key| self.mapped.keys.hash(key));
+            found.push(FoundRecord { offset: record.offset, key, is_tombstone: record.value.is_none() });
+        }
+        self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
+        // A follower may have copied a delete horizon together with earlier records of the key.
+        let is_expired =
+            |record: &FoundRecord| record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end;
+        let is_kept = |record: &FoundRecord| self.is_last_of_key(record) && !is_expired(record);
+        let keeps: Vec<bool> = found.iter().map(is_kept).collect();
+        let has_tombstone = found.iter().zip(&keeps).any(|(record, is_kept)| record.is_tombstone && *is_kept);
+        if !keeps.contains(&true) {
+            return Ok(self.without_records(header));
+        }
+        // Earlier records of these keys may still be there if not all of the batch was mapped.
+        let is_mapped = header.last_offset() < self.mapped.end;
+        let needs_horizon = has_tombstone && is_mapped && header.delete_horizon().is_none();
+        match needs_horizon {
+            false if !keeps.contains(&false) => Ok(Verdict::Keep),
+            _ => records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(Verdict::Replace),
+        }
+    }
+
+    /// Returns whether no later record has the same key, as far as that is known. A record without a key is the last one of none.
+    fn is_last_of_key(&self, record: &FoundRecord) -> bool {
+        let is_last = |key| self.mapped.keys.get(key).is_none_or(|last| record.offset >= last);
+        record.offset >= self.mapped.end || record.key.is_some_and(is_last)
+    }
+
+    /// Decides on a batch that has no records any more. It stays, empty, if the state of its producer or the end of the compacted part
+    /// depends on it.
+    fn without_records(&self, header: &BatchHeader) -> Verdict {
+        let stays = self.last_batches.has(header) || header.next_offset() == self.end;
+        match stays {
+            true if header.record_count == 0 => Verdict::Keep,
+            true => Verdict::Replace(emptied(header)),
+            false => Verdict::Drop,
+        }
+    }
+
+    fn has_passed(&self, horizon: Timestamp) -> bool {
+        horizon <= self.now && !self.keeps_deletions
+    }
+
+    fn new_horizon(&self) -> Timestamp {
+        Timestamp(self.now.0.saturating_add(self.delete_retention_ms))
+    }
+}

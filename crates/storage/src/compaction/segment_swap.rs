@@ -1,0 +1,101 @@
+//! Replaces segments of a log by a compacted one, while the log is read and appended to.
+//!
+//! ```text
+//! 00.log.cleaned  -->  00.log.swap     durable: from now on the next start would complete the rest (recovery/unfinished.rs)
+//! 10.log, 20.log                       removed, durably: their records are in the new segment, too
+//! 00.log.swap     -->  00.log          replaces the old file
+//! ```
+//!
+//! The files of the old segments stay open until their last reader is done. So a reader gets all of its bytes from the old segments, or
+//! all from the new one.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use record::Offset;
+
+use super::error::CompactionError;
+use super::segment_writer::{CLEANED, EXTENSIONS};
+use crate::files;
+use crate::log_dir::LogDir;
+use crate::segment::{ClosedSegment, Segment};
+use crate::shared_log::SharedLog;
+
+/// Replaces the segments `replaced`, neighbours in the log, by the one that `compacted` describes. Its files have `.cleaned` appended to
+/// their names, and their contents are durable. `set_aside` is called when the next start would complete the
+/// rest, and may give the old file of batches of the first segment another name.
+///
+/// # Errors
+/// [`CompactionError::GivenUp`] if one of the segments has left the log, or if the log was truncated since `truncations` was read.
+pub(crate) fn replace(
+    dir: &LogDir,
+    shared: &SharedLog,
+    replaced: &[Arc<Segment>],
+    compacted: &ClosedSegment,
+    truncations: u64,
+    set_aside: impl FnOnce() -> io::Result<()>,
+) -> Result<(), CompactionError> {
+    let (first, merged) = replaced.split_first().expect("a compacted segment replaces at least one");
+    let (files, base_offset) = (first.files(), first.base_offset);
+    let segment = Arc::new(Segment::compacted(files, compacted));
+    // Held until the list is replaced: retention and truncation rename the same files.
+    let sealed = shared.sealed();
+    let is_current = sealed.may_compact(files) && sealed.truncations == truncations && !dir.failed();
+    if !is_current || shared.segments.load().replacing(replaced, &segment).is_none() {
+        return Err(CompactionError::GivenUp);
+    }
+    // Files are opened by name on first use. Readers of the old segments must not get the new files.
+    replaced.iter().try_for_each(|segment| segment.pin_files())?;
+    // The first sync decides. A crash before it may leave the old segments; after it, the next start finishes the swap.
+    let renamed = rename(dir, files.dir(), base_offset, CLEANED, SWAP)
+        .and_then(|()| dir.disk().sync_dir(files.dir()))
+        .and_then(|()| set_aside())
+        .and_then(|()| remove(dir, files.dir(), merged))
+        .and_then(|()| rename(dir, files.dir(), base_offset, SWAP, ""))
+        .and_then(|()| dir.disk().sync_dir(files.dir()));
+    // A swap that stops halfway leaves files that don't match the list, so even a full disk fails the directory.
+    dir.watch_sync(renamed)?;
+    // The list changes last, because the new segment opens its files under their final names.
+    shared.segments.rcu(|list| {
+        // Only a roll may change the list meanwhile. It adds a segment at the end.
+        list.replacing(replaced, &segment).expect("no segment leaves the list while its names are locked")
+    });
+    Ok(())
+}
+
+/// The suffix in the names of files that replace others of the same name without it.
+const SWAP: &str = ".swap";
+
+/// Changes the suffix in the names of those files of a segment that exist. The file of batches comes last.
+fn rename(dir: &LogDir, log: &Path, base_offset: Offset, from: &str, to: &str) -> io::Result<()> {
+    for extension in EXTENSIONS {
+        let path = |suffix| files::path(log, base_offset, &format!("{extension}{suffix}"));
+        match dir.disk().rename(&path(from), &path(to)) {
+            // Only segments with aborted transactions have these files.
+            Err(error)
+                if error.kind() == io::ErrorKind::NotFound
+                    && (extension == files::TXN_INDEX || extension == files::TXN_NOTE) => {}
+            renamed => renamed?,
+        }
+    }
+    Ok(())
+}
+
+/// Removes the files of segments that were merged into another one, durably.
+fn remove(dir: &LogDir, log: &Path, merged: &[Arc<Segment>]) -> io::Result<()> {
+    if merged.is_empty() {
+        return Ok(());
+    }
+    let beside = [files::SNAPSHOT, files::WINDOWS];
+    for segment in merged {
+        for extension in beside.iter().chain(&EXTENSIONS) {
+            match dir.disk().remove_file(&files::path(log, segment.base_offset, extension)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => removed?,
+            }
+        }
+    }
+    // Durable before the `.swap` file loses its suffix. Otherwise a crash could leave two segments with the same offsets.
+    dir.disk().sync_dir(log)
+}

@@ -1,0 +1,268 @@
+//! Opens, creates, closes and deletes many logs on several threads and with few syncs.
+//!
+//! Syncing the filesystem costs about as much as syncing a few files, and covers all logs. No log is handed out before that.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use host::Open;
+use record::Uuid;
+
+use super::{CloseError, Log};
+use crate::config::LogConfig;
+use crate::files::partition_metadata;
+use crate::log_dir::{LastStop, LogDir, LogDirFailed};
+use crate::recovery::{self, Durability, OpenError, Recovered, Syncs};
+
+/// The name, topic and settings of a log that is to be created.
+#[derive(Clone, Debug)]
+pub struct NewLog {
+    /// The name of the log, `<topic>-<partition>`.
+    pub name: String,
+    /// The id of the topic to which the log belongs.
+    pub topic_id: Uuid,
+    /// The settings of the log, shared with the other logs of the topic.
+    pub config: Arc<LogConfig>,
+}
+
+/// The progress of a start that opens many logs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OpenProgress {
+    /// The number of logs that are open so far.
+    pub logs_done: usize,
+    /// The number of all logs to open.
+    pub logs: usize,
+}
+
+/// The largest number of logs that are synced file by file; for more, the whole filesystem is synced. That could take longer for
+/// a few, because other programs may have written much to it.
+const FEW: usize = 4;
+
+type Opened = Result<Recovered, OpenError>;
+
+impl LogDir {
+    /// Opens the logs with the names and settings in `wanted` as [`Log::open`] does, on `threads` threads. Returns the results in
+    /// the order of `wanted`, and calls `progress` after each log from any of the threads.
+    ///
+    /// Everything that recovery accepted is durable when this returns. The exception are logs without `flush.messages` and
+    /// `flush.ms` if only the process died: [`LogDir::sync_all`] makes those durable later.
+    ///
+    /// A log that can't be opened doesn't affect the others, but a failed sync fails the log directory. If all logs of the
+    /// directory are open, recovery is complete ([`LogDir::recovery_is_complete`]).
+    pub fn open_logs(
+        self: &Arc<Self>,
+        wanted: &[(String, Arc<LogConfig>)],
+        stop: LastStop,
+        threads: usize,
+        progress: &(dyn Fn(OpenProgress) + Sync),
+    ) -> Vec<Result<Log, OpenError>> {
+        let syncs = if self.syncs_each(wanted.len()) { Syncs::PerFile } else { Syncs::ByCaller };
+        let (done, count) = (AtomicUsize::new(0), wanted.len());
+        let open = |(name, config): &(String, Arc<LogConfig>)| {
+            self.check()?;
+            let opened = recovery::open(self, name, config, stop, syncs);
+            progress(OpenProgress { logs_done: done.fetch_add(1, Ordering::Relaxed) + 1, logs: count });
+            opened
+        };
+        let opened = side_by_side(wanted.iter().collect(), threads, open);
+        let logs = self.finish(opened, wanted.iter().map(|(name, config)| (name.as_str(), config)));
+        // A log that is opened later may have changed since it was described.
+        self.forget_closed_logs();
+        if !self.is_trusted() && logs.iter().all(Result::is_ok) && self.are_all(wanted).unwrap_or(false) {
+            // Without the session file only the next start takes longer.
+            if let Err(error) = self.recovery_is_complete() {
+                tracing::warn!(dir = %self.path().display(), %error,
+                    "the session file could not be stored; a start after a crash of this process takes longer");
+            }
+        }
+        logs
+    }
+
+    /// Calls [`LogDir::settled_topic_id`] for many logs, on `threads` threads. Returns the results in the order of `names`.
+    pub fn settled_topic_ids(
+        &self,
+        names: &[String],
+        is_known: impl Fn(Uuid) -> bool + Sync,
+        threads: usize,
+    ) -> Vec<io::Result<Option<Uuid>>> {
+        side_by_side(names.iter().collect(), threads, |name| self.settled_topic_id(name, &is_known))
+    }
+
+    /// Makes everything durable that was written to the filesystem of the log directory. That completes each flush that
+    /// [`Log::begin_common_flush`] began before.
+    ///
+    /// # Errors
+    /// Any error fails the log directory. `Unsupported` if the system would not report errors of such a sync.
+    pub fn sync_all(&self) -> Result<(), CloseError> {
+        self.check()?;
+        if !self.disk().sync_filesystem_reports_errors() {
+            return Err(io::Error::from(io::ErrorKind::Unsupported).into());
+        }
+        Ok(self.watch_sync(self.sync_filesystem())?)
+    }
+
+    /// Returns whether `logs` logs are few enough to be synced file by file instead of with their filesystem.
+    fn syncs_each(&self, logs: usize) -> bool {
+        logs <= FEW || !self.disk().sync_filesystem_reports_errors()
+    }
+
+    /// Makes the logs in `opened` durable, with one sync of the filesystem if a log needs it, and stores up to which offset each
+    /// is durable. Returns the logs in the same order, which is that of their names in `wanted`.
+    fn finish<'w>(
+        self: &Arc<Self>,
+        opened: Vec<Opened>,
+        wanted: impl Iterator<Item = (&'w str, &'w Arc<LogConfig>)>,
+    ) -> Vec<Result<Log, OpenError>> {
+        let needs_sync = |recovered: &Recovered| recovered.durability == Durability::AfterSync;
+        let synced = match opened.iter().flatten().any(needs_sync) {
+            true => self.watch_sync(self.sync_filesystem()),
+            false => Ok(()),
+        };
+        let finish = |(opened, (name, config)): (Opened, (&str, &Arc<LogConfig>))| {
+            let recovered = opened?;
+            if synced.is_err() && needs_sync(&recovered) {
+                self.note_opened(name, false);
+                return Err(OpenError::Failed(LogDirFailed));
+            }
+            // Only after the sync, because a recovery point promises that everything below it is on disk.
+            self.note_recovery_point(name, recovered.recovery_point())?;
+            Ok(Log::new(self, Arc::clone(config), recovered))
+        };
+        opened.into_iter().zip(wanted).map(finish).collect()
+    }
+
+    /// Returns whether `wanted` has all logs of the log directory.
+    fn are_all(&self, wanted: &[(String, Arc<LogConfig>)]) -> io::Result<bool> {
+        let mut names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
+        names.sort_unstable();
+        Ok(self.logs()?.iter().all(|log| names.binary_search(&log.as_str()).is_ok()))
+    }
+
+    /// Creates logs as [`Log::create`] does, on `threads` threads and with few syncs. Returns the results in the order of
+    /// `wanted`.
+    ///
+    /// If a crash interrupts this, [`Log::create`] completes the logs. A log that can't be created doesn't affect the others, but
+    /// a failed sync fails the log directory.
+    pub fn create_logs(self: &Arc<Self>, wanted: Vec<NewLog>, threads: usize) -> Vec<Result<Log, OpenError>> {
+        if self.syncs_each(wanted.len()) {
+            return wanted.into_iter().map(|new| Log::create(self, &new.name, new.topic_id, new.config)).collect();
+        }
+        // First, so that no crash leaves a new log with the offsets of an earlier one of its name.
+        if let Err(error) = self.forget(wanted.iter().map(|new| new.name.as_str())) {
+            return wanted.iter().map(|_| Err(OpenError::Io(same(&error)))).collect();
+        }
+        let created = side_by_side(wanted.iter().collect(), threads, |new| self.create_files(new));
+        self.finish(created, wanted.iter().map(|new| (new.name.as_str(), &new.config)))
+    }
+
+    /// Closes logs as [`Log::close`] does, on `threads` threads and with few syncs. Returns the results in the order of `logs`.
+    pub fn close_logs(&self, logs: Vec<Log>, threads: usize) -> Vec<Result<(), CloseError>> {
+        if self.syncs_each(logs.len()) {
+            return logs.into_iter().map(Log::close).collect();
+        }
+        let finish = |mut log: Log| {
+            self.check()?;
+            let finished = log.finish();
+            self.watch(finished)?;
+            Ok::<_, CloseError>(log)
+        };
+        let finished = side_by_side(logs, threads, finish);
+        // One sync for all logs. No recovery point may rise before it.
+        let synced = self.watch_sync(self.sync_filesystem());
+        if synced.is_err() {
+            return finished.iter().map(|_| Err(CloseError::Failed(LogDirFailed))).collect();
+        }
+        let close = |finished: Result<Log, CloseError>| {
+            let log = finished?;
+            log.note_closed()?;
+            // Without a description the next start looks at the log's files.
+            if let Ok(Some(closed)) = log.closed() {
+                self.note_closed_log(log.name(), closed);
+            }
+            Ok::<_, CloseError>(())
+        };
+        side_by_side(finished, threads, close)
+    }
+
+    /// Deletes logs as [`Log::mark_deleted`] does, with few syncs. Returns the results in the order of `logs`.
+    pub fn delete_logs(&self, logs: Vec<Log>) -> Vec<io::Result<PathBuf>> {
+        let checked = self.check().map_err(io::Error::other);
+        // The checkpoints come first, so that a later log of such a name never gets these offsets.
+        if let Err(error) = checked.and_then(|()| self.forget_deleted(logs.iter().map(Log::name))) {
+            return logs.iter().map(|_| Err(same(&error))).collect();
+        }
+        let rename = |log: Log| {
+            let reader = log.reader();
+            // A compaction must not use names in the directory while it is renamed.
+            let _sealed = reader.shared().sealed();
+            // Must come before the renaming: this log may not open files of the next log with its name.
+            log.files().mark_deleted();
+            self.rename_deleted(log.name()).inspect(|dir| log.files().moved_to(dir))
+        };
+        let renamed: Vec<_> = logs.into_iter().map(rename).collect();
+        // One sync makes all new names durable. No deletion is reported before it.
+        match self.watch_sync(self.disk().sync_dir(self.path())) {
+            Ok(()) => renamed,
+            Err(error) => renamed.iter().map(|_| Err(same(&error))).collect(),
+        }
+    }
+
+    /// Creates the files of one log in the page cache. They are durable only after a sync.
+    fn create_files(&self, new: &NewLog) -> Opened {
+        self.check()?;
+        let path = self.path().join(&new.name);
+        let is_new = !self.watch(self.disk().exists(&path))?;
+        if is_new {
+            self.watch(self.disk().create_dir_all(&path))?;
+        }
+        for (file, text) in partition_metadata::encode(new.topic_id) {
+            let path = path.join(file);
+            let written = match is_new {
+                // New files are created, not truncated: the kernel writes a truncated file back when it is closed, which takes
+                // longer than all the rest.
+                true => self.disk().open(&path, Open::CreateNew).and_then(|file| file.write_all_at(&text, 0)),
+                false => self.disk().open(&path, Open::Create).and_then(|file| {
+                    file.set_len(0)?;
+                    file.write_all_at(&text, 0)
+                }),
+            };
+            self.watch(written)?;
+        }
+        match is_new {
+            true => Ok(self.watch(recovery::create(self, &new.name, &new.config))?),
+            false => recovery::open(self, &new.name, &new.config, LastStop::Unknown, Syncs::ByCaller),
+        }
+    }
+}
+
+/// Returns a copy of `error`, because each log that the error affects gets one.
+fn same(error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), error.to_string())
+}
+
+/// Calls `work` for each item on `threads` threads, the calling one included. Returns the results in the order of `items`.
+fn side_by_side<T: Send, R: Send>(items: Vec<T>, threads: usize, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+    let helpers = threads.min(items.len()).saturating_sub(1);
+    let left = Mutex::new(items.into_iter().enumerate());
+    // The lock is released before the work begins.
+    let next = || left.lock().unwrap_or_else(PoisonError::into_inner).next();
+    let run = || {
+        let mut done = Vec::new();
+        while let Some((index, item)) = next() {
+            done.push((index, work(item)));
+        }
+        done
+    };
+    let mut done = std::thread::scope(|scope| {
+        let helpers: Vec<_> = (0..helpers).map(|_| scope.spawn(run)).collect();
+        let mut done = run();
+        for helper in helpers {
+            done.extend(helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        }
+        done
+    });
+    done.sort_unstable_by_key(|(index, _)| *index);
+    done.into_iter().map(|(_, result)| result).collect()
+}

@@ -1,0 +1,190 @@
+//! Keeps the old segments of a log while a follower copies their records from its leader again.
+//!
+//! ```text
+//! <log>/previous/<first offset>.log      the old batches
+//! <log>/previous/range                   the offsets of the old records, and the leader epoch of the last one
+//! ```
+//!
+//! The old segments go when the log has reached their end with the same leader epoch, because it has the same records
+//! then (KIP-101). Otherwise the leader lacks some of them, and they move to the directory `quarantine`. However often
+//! the copy is interrupted and begins again, each offset is kept once.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use host::Disk;
+use record::{LeaderEpoch, Offset};
+
+use super::{AppendError, Log};
+use crate::files;
+use crate::files::{checkpoint, offset_gaps};
+use crate::segment::removed_batches::Keep;
+
+const PREVIOUS: &str = "previous";
+const RANGE: &str = "range";
+
+/// The old records in the directory `previous`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Range {
+    /// The offset from which the directory has all records that the log had. A crash may have left some more.
+    from: Offset,
+    /// The end of the old log.
+    end: Offset,
+    /// The leader epoch of the last record of the old log.
+    epoch: LeaderEpoch,
+}
+
+/// The state of the old segments of a log that is copied again.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Previous {
+    /// The log has no old segments any more. The caller removes these files after `file.delete.delay.ms`.
+    Gone(Vec<PathBuf>),
+    /// The log has not reached the end of the old segments yet.
+    Needed,
+    /// The leader lacks old records, so the old segments are now in this directory.
+    Quarantined(PathBuf),
+}
+
+impl Log {
+    /// Removes all records and restarts the log at `start`, so that a follower copies them again. The segments stay in
+    /// the directory `previous` until [`Log::settle_previous`] finds that done. Returns their other files.
+    pub fn copy_anew(&mut self, start: Offset) -> Result<Vec<PathBuf>, AppendError> {
+        self.dir.check()?;
+        self.keeping_previous(start, |log, keep| log.restart_keeping(start, Some(keep)))
+    }
+
+    /// Returns the directory with the old segments of this log, if it is being copied again.
+    pub fn previous_dir(&self) -> Option<PathBuf> {
+        Some(self.path().join(PREVIOUS)).filter(|dir| self.dir.disk().exists(dir).unwrap_or(true))
+    }
+
+    /// Removes the old segments if the log has their records again, or moves them to `quarantine` if it never will.
+    /// `has_all` says that the leader has no more records. While the disk is short of room, each old segment goes as
+    /// soon as the log has passed it.
+    pub fn settle_previous(&mut self, has_all: bool) -> Result<Previous, AppendError> {
+        self.dir.check()?;
+        let Some(dir) = self.previous_dir() else { return Ok(Previous::Gone(Vec::new())) };
+        let settled = self.settle_in(&dir, has_all);
+        self.refusable(settled)
+    }
+
+    /// Moves the old segments to `quarantine`, because the directory of the log is given up. Returns their new
+    /// directory, if there are any.
+    pub(crate) fn quarantine_previous(&self) -> io::Result<Option<PathBuf>> {
+        self.previous_dir().map(|dir| self.dir.watch(self.quarantine_from(&dir))).transpose()
+    }
+
+    /// Calls `truncate`, which removes the records from `from` on, with the directory that keeps them.
+    pub(super) fn keeping_previous(
+        &mut self,
+        from: Offset,
+        truncate: impl FnOnce(&mut Log, &Keep) -> Result<Vec<PathBuf>, AppendError>,
+    ) -> Result<Vec<PathBuf>, AppendError> {
+        let dir = self.path().join(PREVIOUS);
+        let range = self.refusable(self.open_previous(&dir))?;
+        let keep = Keep { dir, has_from: range.from };
+        let retired = truncate(self, &keep)?;
+        // Without this note the same records may be kept twice, so a full disk is no error.
+        let _ = self.dir.watch(Range { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
+        Ok(retired)
+    }
+
+    /// Creates the directory for old segments durably, and returns the records that it has.
+    fn open_previous(&self, dir: &Path) -> io::Result<Range> {
+        let (disk, end) = (self.dir.disk(), self.next_offset);
+        // An earlier copy was interrupted, and its old records reach further than those in the log.
+        if let Some(range) = Range::load(disk, dir)?.filter(|range| range.end > end) {
+            return Ok(range);
+        }
+        let range = Range { from: end, end, epoch: self.epochs.at(end + -1) };
+        disk.create_dir_all(dir)?;
+        // Segments are about to move into the directory, so its name must survive a power failure.
+        disk.sync_dir(&self.path())?;
+        range.store(disk, dir).map(|()| range)
+    }
+
+    fn settle_in(&self, dir: &Path, has_all: bool) -> io::Result<Previous> {
+        let disk = self.dir.disk();
+        let is_copied = match Range::load(disk, dir)? {
+            Some(old) if self.next_offset < old.end && self.epochs.latest() <= old.epoch && !has_all => {
+                return self.make_room(dir, old).map(|()| Previous::Needed);
+            }
+            Some(old) => self.has_copied(old)?,
+            None => false,
+        };
+        if !is_copied && !segments_in(disk, dir)?.is_empty() {
+            return self.quarantine_from(dir).map(Previous::Quarantined);
+        }
+        let mut retired = Vec::new();
+        for (name, _) in segments_in(disk, dir)? {
+            let path = self.path().join(format!("{name}.{PREVIOUS}{}", files::DELETED));
+            disk.rename(&dir.join(name), &path)?;
+            retired.push(path);
+        }
+        disk.remove_dir_all(dir)?;
+        Ok(Previous::Gone(retired))
+    }
+
+    /// Returns whether the log has the records that `old` describes, as far as the leader hasn't deleted or compacted
+    /// them.
+    fn has_copied(&self, old: Range) -> io::Result<bool> {
+        let epoch = self.epochs.at(old.end + -1);
+        // A compaction may have removed all records of the last epoch.
+        let is_compacted = epoch < old.epoch && offset_gaps::are_allowed(self.dir.disk(), &self.path())?;
+        let is_deleted = self.shared.log_start_offset() >= old.end;
+        Ok(self.next_offset >= old.end && (epoch == old.epoch || is_compacted || is_deleted))
+    }
+
+    /// Removes the old segments that the log has passed, if the disk has no room for another segment.
+    fn make_room(&self, dir: &Path, old: Range) -> io::Result<()> {
+        if self.dir.take_room(u64::from(self.config.segment_bytes)).is_ok() {
+            return Ok(());
+        }
+        let (disk, segments) = (self.dir.disk(), segments_in(self.dir.disk(), dir)?);
+        for pair in segments.windows(2).take_while(|pair| pair[1].1 <= self.next_offset) {
+            // The range shrinks first, so that it never claims records that a crash has removed.
+            Range { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
+            disk.remove_file(&dir.join(&pair[0].0))?;
+        }
+        Ok(())
+    }
+
+    fn quarantine_from(&self, dir: &Path) -> io::Result<PathBuf> {
+        let disk = self.dir.disk();
+        let keep = Keep::quarantine(disk, &self.path())?;
+        for (name, first) in segments_in(disk, dir)? {
+            keep.take(disk, &dir.join(name), first)?;
+        }
+        disk.remove_dir_all(dir)?;
+        Ok(keep.dir)
+    }
+}
+
+impl Range {
+    /// Reads the file in `dir`. Returns `None` if it is missing or damaged.
+    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<Range>> {
+        let bytes = files::read_if_there(disk, &dir.join(RANGE))?;
+        let text = bytes.as_deref().and_then(checkpoint::without_checksum);
+        Ok(match text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).as_deref() {
+            Some(&[from, end, epoch]) => {
+                let range = |epoch| Range { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
+                i32::try_from(epoch).ok().map(range)
+            }
+            _ => None,
+        })
+    }
+
+    fn store(self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        let numbers = [self.from.0, self.end.0, self.epoch.0.into()];
+        disk.write_atomic(&dir.join(RANGE), &checkpoint::with_checksum(&checkpoint::encode(numbers.iter())))
+    }
+}
+
+/// Returns the names of the files of batches in `dir` with their first offsets, in the order of these.
+fn segments_in(disk: &Disk, dir: &Path) -> io::Result<Vec<(String, Offset)>> {
+    let names = disk.read_dir(dir)?.into_iter().map(|entry| entry.name);
+    let first = |name: &str| name.strip_suffix(".log")?.get(..20)?.parse().ok().map(Offset);
+    let mut segments: Vec<_> = names.filter_map(|name| first(&name).map(|first| (name, first))).collect();
+    segments.sort_unstable();
+    Ok(segments)
+}

@@ -1,0 +1,539 @@
+//! One log directory, an entry of `log.dirs`: whether it has failed or is full, how the last process left it, and its
+//! checkpoints.
+
+pub(crate) mod closed_logs;
+pub(crate) mod free_space;
+mod last_shutdown;
+mod leftover_dirs;
+mod leftover_names;
+pub(crate) mod move_marker;
+mod offset_checkpoints;
+mod old_message_format;
+mod replica_durability;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use host::{Disk, Filesystem};
+use record::{Offset, Uuid};
+
+use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
+use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
+use crate::files::{self, checkpoint, partition_metadata};
+use crate::producers::id_limit::DirProducerIds;
+use closed_logs::{ClosedLog, ClosedLogs};
+use free_space::Room;
+use last_shutdown::NO_EPOCH;
+use offset_checkpoints::OffsetsFile;
+
+pub use last_shutdown::{LastStop, LastUse, last_use};
+pub use leftover_dirs::{DirContents, Leftover};
+pub use leftover_names::LeftoverKind;
+pub(crate) use leftover_names::leftover as leftover_name;
+pub use old_message_format::find_old_format;
+pub use replica_durability::{ReplicasNote, SyncedTopics};
+
+/// A log directory, an entry of `log.dirs`. All logs in it share this value.
+#[derive(Debug)]
+pub struct LogDir {
+    disk: Disk,
+    path: PathBuf,
+    /// The filesystem of the directory. Opened before the first write, because it reports only later write-back errors.
+    filesystem: OnceLock<Filesystem>,
+    open_files: Arc<OpenFiles>,
+    producer_ids: Arc<DirProducerIds>,
+    failed: AtomicBool,
+    /// `true` if the next start can rely on the page cache if this process dies, and so has little to verify. The session file in
+    /// the directory tells it.
+    is_trusted: AtomicBool,
+    /// `true` if the last user of the directory was another program, such as Apache Kafka.
+    is_foreign: AtomicBool,
+    /// The epoch in which the last broker stopped cleanly, -1 if it didn't.
+    last_broker_epoch: AtomicI64,
+    /// The epoch in which this process's broker is registered, -1 without a registration.
+    broker_epoch: AtomicI64,
+    /// `true` if each log that is opened gets the mark that it counts even if another log directory, which is missing now, has a
+    /// log of the same name.
+    pub(crate) claims_logs: AtomicBool,
+    /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as clean.
+    unopened: Mutex<BTreeSet<String>>,
+    /// The paths of the logs from whose end recovery has removed bytes.
+    cut: Mutex<BTreeSet<PathBuf>>,
+    recovery_points: OffsetsFile,
+    log_start_offsets: OffsetsFile,
+    high_watermarks: OffsetsFile,
+    /// The offsets up to which the logs are compacted.
+    compacted: OffsetsFile,
+    room: Room,
+    /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
+    closed: ClosedLogs,
+    /// The descriptions of the logs that this process closed, which are stored for the next start.
+    closing: Mutex<BTreeMap<String, ClosedLog>>,
+}
+
+/// The error of writing to a log directory that had an I/O error earlier. The directory is read-only until the next start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the log directory failed earlier and accepts no writes")]
+pub struct LogDirFailed;
+
+impl LogDir {
+    /// Returns the log directory at `path`, which must exist.
+    pub fn new(disk: Disk, path: PathBuf) -> LogDir {
+        // If the filesystem can't be opened now, the first sync tries again.
+        let filesystem = disk.open_filesystem(&path).map_or_else(|_| OnceLock::new(), OnceLock::from);
+        LogDir {
+            filesystem,
+            open_files: Arc::new(OpenFiles::new(disk.clone(), OPEN_FILES_MAX)),
+            disk,
+            path,
+            producer_ids: Arc::default(),
+            failed: AtomicBool::new(false),
+            is_trusted: AtomicBool::new(false),
+            is_foreign: AtomicBool::new(false),
+            last_broker_epoch: AtomicI64::new(NO_EPOCH),
+            broker_epoch: AtomicI64::new(NO_EPOCH),
+            claims_logs: AtomicBool::new(false),
+            unopened: Mutex::default(),
+            cut: Mutex::default(),
+            recovery_points: OffsetsFile::new(RECOVERY_POINTS),
+            log_start_offsets: OffsetsFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
+            high_watermarks: OffsetsFile::new(HIGH_WATERMARKS),
+            compacted: OffsetsFile::new(COMPACTED).with_copy(COMPACTED_COPY),
+            room: Room::default(),
+            closed: ClosedLogs::default(),
+            closing: Mutex::default(),
+        }
+    }
+
+    /// Returns a log directory that can't be used, because of `error`. It counts as failed, and nothing in it is touched.
+    pub fn unusable(disk: Disk, path: PathBuf, error: &io::Error) -> LogDir {
+        tracing::error!(dir = %path.display(), %error,
+            "the log directory cannot be used; its partitions are offline until the next start");
+        let dir = LogDir::new(disk, path);
+        dir.failed.store(true, Ordering::Release);
+        dir
+    }
+
+    /// Sets the largest number of segment files that are kept open, at least 1; 4,096 by default. Files that a
+    /// [`host::FileSlice`] holds may come on top.
+    #[must_use]
+    pub fn with_open_files_max(self, max: usize) -> LogDir {
+        LogDir { open_files: Arc::new(OpenFiles::new(self.disk.clone(), max)), ..self }
+    }
+
+    /// Sets how many producer ids the logs of the directory may remember together, besides 1,000 for each.
+    #[cfg(test)]
+    pub(crate) fn with_producer_ids_max(self, max: usize) -> LogDir {
+        LogDir { producer_ids: Arc::new(DirProducerIds::with_max(max)), ..self }
+    }
+
+    /// Sets how many bytes of the filesystem appends leave free, so that deleting records still works on a full disk; 16 MiB by
+    /// default.
+    #[must_use]
+    pub fn with_reserve_bytes(self, bytes: u64) -> LogDir {
+        LogDir { room: Room::with_reserve(bytes), ..self }
+    }
+
+    /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room since. Does no
+    /// I/O.
+    pub fn is_full(&self) -> bool {
+        self.room.is_full()
+    }
+
+    /// Returns whether appends are still refused because the disk is full. Asks the filesystem for its free space only if they
+    /// were.
+    pub fn check_room(&self) -> io::Result<bool> {
+        if self.is_full() {
+            self.room.note_available(&self.path, self.disk.available_bytes(&self.path)?);
+        }
+        Ok(self.is_full())
+    }
+
+    /// Checks that the disk has room for `bytes` more, besides the bytes that appends must leave free
+    /// ([`LogDir::with_reserve_bytes`]).
+    ///
+    /// # Errors
+    /// `StorageFull` if it has no such room.
+    pub(crate) fn take_room(&self, bytes: u64) -> io::Result<()> {
+        self.room.check(&self.disk, &self.path, bytes)
+    }
+
+    /// Notes that an append was refused for want of room, so that the disk counts as full.
+    pub(crate) fn enter_full(&self) {
+        self.room.note_full(&self.path);
+    }
+
+    /// Returns the number of segment files that are open in this log directory.
+    pub fn open_files_count(&self) -> usize {
+        self.open_files.count()
+    }
+
+    pub(crate) fn open_files(&self) -> &Arc<OpenFiles> {
+        &self.open_files
+    }
+
+    /// Returns the number of producer ids that the logs of the directory remember, each counted once for each log.
+    pub fn producer_ids_count(&self) -> usize {
+        self.producer_ids.count()
+    }
+
+    pub(crate) fn producer_ids(&self) -> &Arc<DirProducerIds> {
+        &self.producer_ids
+    }
+
+    /// Returns the filesystem of the log directory.
+    pub fn disk(&self) -> &Disk {
+        &self.disk
+    }
+
+    /// Makes everything durable that was written to the filesystem of the log directory.
+    pub(crate) fn sync_filesystem(&self) -> io::Result<()> {
+        if let Some(filesystem) = self.filesystem.get() {
+            return filesystem.sync();
+        }
+        let opened = self.disk.open_filesystem(&self.path)?;
+        self.filesystem.get_or_init(|| opened).sync()
+    }
+
+    /// Returns the path of the log directory.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns whether the log directory has failed, by an I/O error of a write or sync. Nothing is written to it after that,
+    /// until the next start.
+    pub fn failed(&self) -> bool {
+        self.failed.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn check(&self) -> Result<(), LogDirFailed> {
+        if self.failed() { Err(LogDirFailed) } else { Ok(()) }
+    }
+
+    /// Returns `result`, the result of a write, unchanged. An error fails the log directory, unless the disk is full or the
+    /// process has no descriptor left.
+    pub(crate) fn watch<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        match result {
+            Err(error) if is_storage_full(&error) => Err(error),
+            result => self.watch_sync(result),
+        }
+    }
+
+    /// Returns `result` unchanged: the result of a sync, or of a change that must not stop halfway. Every error fails the log
+    /// directory, even a full disk: a sync that finds no room has lost what was written. The only exception is a lack of
+    /// descriptors.
+    pub(crate) fn watch_sync<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.inspect_err(|error| {
+            if !is_out_of_descriptors(error) {
+                self.fail(error);
+            }
+        })
+    }
+
+    /// Fails the log directory because of `error`: nothing is written to it from now on.
+    pub(crate) fn fail(&self, error: &io::Error) {
+        // Only the first of several threads reports the failure.
+        if !self.failed.swap(true, Ordering::AcqRel) {
+            // The page cache may hold writes that never reach the disk, so the next start must not rely on it. An error here is ignored: the first error is the one to report.
+            let _ = last_shutdown::forget(&self.disk, &self.path);
+            tracing::error!(dir = %self.path.display(), %error,
+                "the log directory failed after an I/O error; nothing is written to it until the next start");
+        }
+    }
+
+    /// Finds out how the log directory was used last, without changing anything. From now on [`LogDir::last_broker_epoch`] is known.
+    pub fn last_use(&self) -> io::Result<LastUse> {
+        let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
+        self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
+        Ok(last)
+    }
+
+    /// Begins to use the log directory, and returns how the last process stopped. Must be called once, before anything is
+    /// written. Removes the mark of a clean stop, durably, so that the next start notices a crash. Also stores the file by which
+    /// the next start distinguishes the death of this process from a power failure.
+    ///
+    /// After [`LastStop::PowerFailure`] and [`LastStop::Unknown`] a crash of this process counts as the same kind of stop, until
+    /// [`LogDir::recovery_is_complete`] is called.
+    ///
+    /// If another program, such as Apache Kafka, has used the directory last, its checkpoints count, and older copies of them that Ottla
+    /// has left are removed.
+    pub fn begin_session(&self) -> io::Result<LastStop> {
+        let last = self.last_use()?;
+        // Before `last_shutdown::begin`, whose sync of the directory makes the removal durable.
+        self.watch(self.closed.read_and_remove(&self.disk, &self.path))?;
+        // Only a clean stop of Ottla leaves the logs as the descriptions say.
+        if last.stop != LastStop::Clean || last.is_foreign {
+            self.closed.clear();
+        }
+        // The copies would win over the checkpoints, which the other program has changed since.
+        if last.is_foreign {
+            let copies = [&self.log_start_offsets, &self.compacted];
+            self.watch(copies.into_iter().try_for_each(|file| file.remove_copy(&self.disk, &self.path)))?;
+        }
+        let is_trusted = self.watch(last_shutdown::begin(&self.disk, &self.path, last))?;
+        self.is_trusted.store(is_trusted, Ordering::Release);
+        self.is_foreign.store(last.is_foreign, Ordering::Release);
+        Ok(last.stop)
+    }
+
+    /// Returns the epoch of the broker that closed all logs of the directory before this process started; -1 if none did, or if
+    /// the broker wasn't registered.
+    pub fn last_broker_epoch(&self) -> i64 {
+        self.last_broker_epoch.load(Ordering::Acquire)
+    }
+
+    /// Sets the epoch in which the broker is registered. The mark of a clean stop contains it, and proves to the controllers that the
+    /// next process has all records of this one (KIP-966).
+    pub fn set_broker_epoch(&self, epoch: i64) {
+        self.broker_epoch.store(epoch, Ordering::Release);
+    }
+
+    /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be read vouches
+    /// for nothing.
+    pub fn replicas_note(&self) -> Option<ReplicasNote> {
+        match self.failed() {
+            true => Some(ReplicasNote::VOID),
+            false => ReplicasNote::read(&self.disk, &self.path).unwrap_or(Some(ReplicasNote::VOID)),
+        }
+    }
+
+    /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail the directory,
+    /// after which no note counts.
+    pub fn store_replicas_note(&self, note: &ReplicasNote) {
+        if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
+            let _ = self.watch_sync(ReplicasNote::clear(&self.disk, &self.path));
+        }
+    }
+
+    /// Returns whether recovery has removed bytes from the end of the log `name`.
+    pub fn has_cut(&self, name: &str) -> bool {
+        lock(&self.cut).contains(&self.path.join(name))
+    }
+
+    /// Notes that recovery removes bytes from the end of the log at `path`.
+    pub(crate) fn note_cut(&self, path: &Path) {
+        lock(&self.cut).insert(path.to_path_buf());
+    }
+
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.is_trusted.load(Ordering::Acquire)
+    }
+
+    /// Returns whether the logs in the directory are those of another program, as long as not all of them were opened.
+    pub(crate) fn has_foreign_logs(&self) -> bool {
+        self.is_foreign.load(Ordering::Acquire) && !self.is_trusted()
+    }
+
+    /// Notes that every log in the directory was opened. If this process dies later, the next start relies on the page cache and
+    /// has little to verify. [`LogDir::open_logs`] calls this if it has opened all logs.
+    pub fn recovery_is_complete(&self) -> io::Result<()> {
+        self.check().map_err(io::Error::other)?;
+        if !self.is_trusted() {
+            // A session file promises that an Ottla process wrote everything above the recovery points, so these must be stored
+            // first.
+            self.watch(self.recovery_points.ensure(&self.disk, &self.path))?;
+            self.watch(last_shutdown::trust(&self.disk, &self.path))?;
+            self.is_trusted.store(true, Ordering::Release);
+        }
+        Ok(())
+    }
+
+    /// Writes the checkpoints, and then the mark of a clean stop: that every log was closed.
+    ///
+    /// # Errors
+    /// Also if the directory has failed, or if a log could not be opened and so was not closed.
+    pub fn mark_clean_shutdown(&self) -> io::Result<()> {
+        if let Some(name) = lock(&self.unopened).first() {
+            return Err(io::Error::other(format!("the log {name} could not be opened, so this is no clean stop")));
+        }
+        // The mark comes last: a start that finds it trusts everything that was written before.
+        self.write_checkpoints()?;
+        self.write_closed_logs();
+        self.watch(last_shutdown::mark_clean(&self.disk, &self.path, self.broker_epoch.load(Ordering::Acquire)))
+    }
+
+    /// Stores the descriptions of the closed logs for the next start, which takes longer without them.
+    fn write_closed_logs(&self) {
+        let closing = std::mem::take(&mut *lock(&self.closing));
+        if closing.is_empty() {
+            return;
+        }
+        let text = closed_logs::encode(closing.iter().map(|(name, log)| (name.as_str(), log)));
+        if let Err(error) = self.watch(self.disk.write_atomic(&self.path.join(closed_logs::CLOSED_LOGS), &text)) {
+            tracing::warn!(dir = %self.path.display(), %error,
+                "the descriptions of closed logs could not be stored; the next start takes longer");
+        }
+    }
+
+    pub(crate) fn note_closed_log(&self, name: &str, log: ClosedLog) {
+        lock(&self.closing).insert(name.to_owned(), log);
+    }
+
+    /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's files are
+    /// unchanged.
+    pub(crate) fn take_closed_log(&self, name: &str) -> Option<ClosedLog> {
+        self.closed.take(&self.disk, &self.path, name)
+    }
+
+    /// Removes the descriptions of closed logs that nobody has opened.
+    pub(crate) fn forget_closed_logs(&self) {
+        self.closed.clear();
+    }
+
+    /// Notes whether the log `name` could be opened. A stop is not marked as clean while there are logs that could not.
+    pub(crate) fn note_opened(&self, name: &str, opened: bool) {
+        let mut unopened = lock(&self.unopened);
+        if opened {
+            unopened.remove(name);
+        } else {
+            unopened.insert(name.to_owned());
+        }
+    }
+
+    /// Writes the checkpoints that have changed: the log start offsets, the recovery points (the offsets below which logs are
+    /// durable), the high watermarks, and the offsets up to which logs are compacted.
+    ///
+    /// # Errors
+    /// On a full disk the old checkpoints stay. That doesn't fail the directory.
+    pub fn write_checkpoints(&self) -> io::Result<()> {
+        [&self.log_start_offsets, &self.recovery_points, &self.high_watermarks, &self.compacted]
+            .into_iter()
+            .try_for_each(|file| self.store(file))
+    }
+
+    fn store(&self, file: &OffsetsFile) -> io::Result<()> {
+        self.check().map_err(io::Error::other)?;
+        self.watch(file.store(&self.disk, &self.path))
+    }
+
+    /// Returns the offset below which the log `name` is durable. A log that is younger than the checkpoint has no line in it; the
+    /// offset is then 0. Returns `None` if this process found no checkpoint.
+    pub(crate) fn recovery_point(&self, name: &str) -> io::Result<Option<Offset>> {
+        let noted = self.recovery_points.find(&self.disk, &self.path, name)?;
+        Ok(noted.or(self.recovery_points.was_found(&self.disk, &self.path)?.then_some(Offset(0))))
+    }
+
+    pub(crate) fn note_recovery_point(&self, name: &str, offset: Offset) -> io::Result<()> {
+        self.recovery_points.note(&self.disk, &self.path, name, offset)
+    }
+
+    /// Returns the log start offset that this process or an earlier one has stored last for the log `name`, or 0 if there is
+    /// none.
+    pub fn log_start_offset(&self, name: &str) -> io::Result<Offset> {
+        Ok(self.log_start_offsets.find(&self.disk, &self.path, name)?.unwrap_or_default())
+    }
+
+    /// Stores the log start offset of the log `name` as [`LogDir::note_log_start_offset`] does, unless a higher one is stored.
+    pub fn raise_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
+        self.log_start_offsets.raise(&self.disk, &self.path, name, offset)
+    }
+
+    /// Stores the log start offset of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to disk.
+    pub fn note_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
+        self.log_start_offsets.note(&self.disk, &self.path, name, offset)
+    }
+
+    /// Returns the high watermark that this process or an earlier one has stored last for the log `name`, if there is one.
+    pub fn high_watermark(&self, name: &str) -> io::Result<Option<Offset>> {
+        self.high_watermarks.find(&self.disk, &self.path, name)
+    }
+
+    /// Stores the high watermark of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to disk.
+    pub fn note_high_watermark(&self, name: &str, offset: Offset) -> io::Result<()> {
+        self.high_watermarks.note(&self.disk, &self.path, name, offset)
+    }
+
+    /// Returns the offset up to which the log `name` was compacted, if it ever was.
+    pub fn compacted_to(&self, name: &str) -> io::Result<Option<Offset>> {
+        self.compacted.find(&self.disk, &self.path, name)
+    }
+
+    /// Stores in memory the offset up to which the log `name` is compacted. The next [`LogDir::write_checkpoints`] writes it to disk.
+    pub(crate) fn note_compacted_to(&self, name: &str, offset: Offset) -> io::Result<()> {
+        self.compacted.note(&self.disk, &self.path, name, offset)
+    }
+
+    /// Lowers in memory the offset up to which the log `name` is compacted, because the log is truncated to `end`. Returns whether it was
+    /// higher.
+    pub(crate) fn lower_compacted_to(&self, name: &str, end: Offset) -> io::Result<bool> {
+        let is_higher = self.compacted_to(name)?.is_some_and(|offset| offset > end);
+        if is_higher {
+            self.note_compacted_to(name, end)?;
+        }
+        Ok(is_higher)
+    }
+
+    /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has other
+    /// records.
+    pub(crate) fn forget<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
+        for file in [&self.recovery_points, &self.log_start_offsets, &self.high_watermarks, &self.compacted] {
+            self.watch(file.forget(&self.disk, &self.path, names.clone()))?;
+        }
+        Ok(())
+    }
+
+    /// Removes deleted logs from all checkpoints. A full disk is no error, because deleting logs is what frees it. The logs then
+    /// stay in the checkpoints, and creating a log of such a name removes them.
+    pub(crate) fn forget_deleted<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
+        match self.forget(names) {
+            Err(error) if is_storage_full(&error) => {
+                tracing::warn!(dir = %self.path.display(), %error,
+                    "the disk is full; deleted logs stay in the checkpoints for now");
+                Ok(())
+            }
+            forgotten => forgotten,
+        }
+    }
+
+    /// Returns the topic id in the file `partition.metadata` of the log `name`. Returns `None` if the log or the file doesn't
+    /// exist, or the file is malformed.
+    pub fn topic_id(&self, name: &str) -> io::Result<Option<Uuid>> {
+        let bytes = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA))?;
+        Ok(bytes.and_then(|bytes| partition_metadata::decode(&bytes)))
+    }
+
+    /// Returns the topic id of the log `name`. If `is_known` is `false` for the id in `partition.metadata`, the disk may have
+    /// changed the file. Then the copy with a checksum decides, and the file is written again.
+    pub fn settled_topic_id(&self, name: &str, is_known: impl Fn(Uuid) -> bool) -> io::Result<Option<Uuid>> {
+        let closed = self.closed.topic_id(&self.disk, &self.path, name);
+        let found = if closed.is_some() { closed } else { self.topic_id(name)? };
+        if found.is_some_and(&is_known) {
+            return Ok(found);
+        }
+        let copy = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA_COPY))?;
+        let copied = copy.as_deref().and_then(checkpoint::without_checksum).and_then(partition_metadata::decode);
+        let Some(id) = copied.filter(|id| is_known(*id)) else { return Ok(found) };
+        tracing::warn!(log = name, topic_id = %id, "partition.metadata was damaged and has been restored from its copy");
+        self.watch(self.write_topic_id(name, id))?;
+        Ok(Some(id))
+    }
+
+    pub(crate) fn write_topic_id(&self, name: &str, id: Uuid) -> io::Result<()> {
+        let path = self.path.join(name);
+        partition_metadata::encode(id)
+            .iter()
+            .try_for_each(|(file, text)| self.disk.write_atomic(&path.join(file), text))
+    }
+
+    /// Returns whether the directory of the log `name` exists, whatever is in it.
+    pub fn has(&self, name: &str) -> io::Result<bool> {
+        self.disk.exists(&self.path.join(name))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
+const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
+const LOG_START_OFFSETS_COPY: &str = ".ottla-log-start-offsets";
+const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+const COMPACTED: &str = "cleaner-offset-checkpoint";
+const COMPACTED_COPY: &str = ".ottla-cleaner-offsets";
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,172 @@
+//! Directories beside the logs: deleted logs, unfinished copies, and strays.
+//!
+//! ```text
+//! orders-3.<32 hex digits>-delete     deleted, or moved elsewhere; its files are removed soon
+//! orders-3.<32 hex digits>-future     the copy of a log that is being moved here
+//! orders-3.<32 hex digits>-stray      a log whose topic is missing from the cluster metadata; nobody deletes it
+//! ```
+//!
+//! The names are Kafka's.
+
+use std::io;
+use std::path::PathBuf;
+
+use record::Uuid;
+
+use super::LogDir;
+use super::leftover_names::{self, LeftoverKind};
+use crate::files;
+
+/// A directory in a log directory that is no log any more, or not yet: a deleted log, a stray, or an unfinished copy.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Leftover {
+    /// The reason why the directory is no log any more, or not yet.
+    pub kind: LeftoverKind,
+    /// The name of the leftover's directory.
+    pub name: String,
+}
+
+/// The names of the logs in a log directory, and the directories beside them that hold deleted logs, unfinished copies or strays.
+/// Each list is sorted by name.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DirContents {
+    /// The names of the logs, `<topic>-<partition>`.
+    pub logs: Vec<String>,
+    /// The directories of deleted logs, unfinished copies and strays in the log directory.
+    pub leftovers: Vec<Leftover>,
+}
+
+impl Leftover {
+    /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic name is
+    /// cut.
+    pub fn log_name(&self) -> &str {
+        self.name.rsplit_once('.').map_or(&self.name, |(log, _)| log)
+    }
+
+    /// Returns the topic of the log that this directory once was or should become. A long name is cut.
+    pub fn topic(&self) -> &str {
+        self.log_name().rsplit_once('-').map_or(self.log_name(), |(topic, _)| topic)
+    }
+}
+
+impl LogDir {
+    /// Returns the names of all logs in the log directory, and the directories beside them that are no logs any more or not yet.
+    pub fn contents(&self) -> io::Result<DirContents> {
+        let mut contents = DirContents::default();
+        for entry in self.disk.read_dir(&self.path)?.into_iter().filter(|entry| entry.is_dir) {
+            if leftover_names::is_log(&entry.name) {
+                contents.logs.push(entry.name);
+            } else if let Some(kind) = leftover_names::leftover_kind(&entry.name) {
+                contents.leftovers.push(Leftover { kind, name: entry.name });
+            }
+        }
+        contents.leftovers.sort_unstable();
+        Ok(contents)
+    }
+
+    /// Returns the names of all logs in the log directory: the directories called `<topic>-<partition>`.
+    pub fn logs(&self) -> io::Result<Vec<String>> {
+        Ok(self.contents()?.logs)
+    }
+
+    /// Returns whether the log `name` has no segment and so never had records. A crash has interrupted its creation.
+    pub fn has_no_segment(&self, name: &str) -> io::Result<bool> {
+        let files = self.disk.read_dir(&self.path.join(name))?;
+        Ok(!files.iter().any(|file| file.name.ends_with(".log")))
+    }
+
+    /// Returns the names of all logs in the log directory, and fails the directory after an I/O error. For callers that must not
+    /// miss a log.
+    pub fn all_logs(&self) -> io::Result<Vec<String>> {
+        self.watch_sync(self.logs())
+    }
+
+    /// Returns the paths of deleted logs that still exist. The caller removes them with [`host::Disk::remove_dir_all`].
+    pub fn deleted_logs(&self) -> io::Result<Vec<PathBuf>> {
+        let leftovers = self.contents()?.leftovers.into_iter();
+        let deleted = leftovers.filter(|leftover| leftover.kind == LeftoverKind::Deleted);
+        Ok(deleted.map(|leftover| self.path.join(leftover.name)).collect())
+    }
+
+    /// Returns the topic id of the log that the directory `leftover` once was or should become, from its `partition.metadata` or
+    /// else from its name.
+    pub fn leftover_topic_id(&self, leftover: &Leftover) -> io::Result<Option<Uuid>> {
+        Ok(self.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
+    }
+
+    /// Renames the directory of the log `name`, durably, so that it counts as a deleted log, and returns its new path. The log
+    /// must not be open.
+    pub fn set_aside(&self, name: &str) -> io::Result<PathBuf> {
+        let mut deleted = self.set_all_aside(&[name], LeftoverKind::Deleted)?;
+        Ok(self.path.join(deleted.remove(0).name))
+    }
+
+    /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as deleted logs or
+    /// strays. The logs must not be open.
+    pub fn set_all_aside(&self, logs: &[&str], kind: LeftoverKind) -> io::Result<Vec<Leftover>> {
+        if logs.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.check().map_err(io::Error::other)?;
+        // The checkpoints come first, so that a later log of this name never gets the offsets of this one.
+        self.forget_deleted(logs.iter().copied())?;
+        let renamed = logs.iter().map(|log| self.rename_leftover(log, log, kind)).collect::<io::Result<_>>()?;
+        self.watch_sync(self.disk.sync_dir(&self.path))?;
+        Ok(renamed)
+    }
+
+    /// Renames the directory of the log `log`, so that it counts as a deleted log, and returns the new path. The new name is
+    /// durable after a sync of the log directory.
+    pub(crate) fn rename_deleted(&self, log: &str) -> io::Result<PathBuf> {
+        Ok(self.path.join(self.rename_leftover(log, log, LeftoverKind::Deleted)?.name))
+    }
+
+    /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The new name
+    /// is durable after the next sync of the log directory.
+    pub fn change_kind(&self, leftover: &Leftover, kind: LeftoverKind) -> io::Result<Leftover> {
+        self.rename_leftover(&leftover.name, leftover.log_name(), kind)
+    }
+
+    fn rename_leftover(&self, from: &str, log: &str, kind: LeftoverKind) -> io::Result<Leftover> {
+        let id = self.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
+        let path = self.free_name(log, id, kind)?;
+        self.watch(self.disk.rename(&self.path.join(from), &path))?;
+        // The log is gone, so it no longer stands in the way of a clean stop.
+        self.note_opened(log, true);
+        let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
+        Ok(Leftover { kind, name })
+    }
+
+    /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably. Removes its
+    /// topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its last process knew.
+    pub fn restore(&self, leftover: &Leftover, name: &str) -> io::Result<()> {
+        self.check().map_err(io::Error::other)?;
+        let log = self.path.join(name);
+        self.watch(self.disk.rename(&self.path.join(&leftover.name), &log))?;
+        for file in [files::PARTITION_METADATA, files::PARTITION_METADATA_COPY] {
+            match self.disk.remove_file(&log.join(file)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => self.watch(removed)?,
+            }
+        }
+        self.watch_sync(self.disk.sync_dir(&log))?;
+        self.watch_sync(self.disk.sync_dir(&self.path))
+    }
+
+    /// Returns the size of all files in the directory of `leftover`, in bytes.
+    pub fn leftover_bytes(&self, leftover: &Leftover) -> io::Result<u64> {
+        let path = self.path.join(&leftover.name);
+        let files = self.disk.read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
+        files.map(|file| self.disk.metadata_len(&path.join(file.name))).sum()
+    }
+
+    fn free_name(&self, log: &str, id: Uuid, kind: LeftoverKind) -> io::Result<PathBuf> {
+        for attempt in 0.. {
+            let path = self.path.join(leftover_names::leftover(log, id, attempt, kind));
+            if !self.disk.exists(&path)? {
+                return Ok(path);
+            }
+        }
+        unreachable!("a directory holds fewer than 2^64 names")
+    }
+}

@@ -1,0 +1,206 @@
+//! Kafka's checkpoint files with one offset per log.
+//!
+//! ```text
+//! 0
+//! 2
+//! orders 0 1500      topic, partition, offset
+//! orders 1 7
+//! ```
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use host::Disk;
+use record::Offset;
+
+use crate::files::checkpoint::{with_checksum, without_checksum};
+use crate::files::{self, checkpoint};
+
+/// A checkpoint file with an offset for each log, and its copy in memory, which is read on first use.
+#[derive(Debug)]
+pub(super) struct OffsetsFile {
+    name: &'static str,
+    /// The name of a second checkpoint file with a checksum, for offsets that nothing else in the directory proves: a digit that
+    /// changed on the disk would go unnoticed. If the second file is valid, it counts.
+    copy_name: Option<&'static str>,
+    offsets: Mutex<State>,
+    /// The lock that is held while the checkpoint file is replaced, so that an older state never replaces a newer one. Locked
+    /// before `offsets`.
+    storing: Mutex<()>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The offsets in the checkpoint, by the names of the logs; `None` until the file was read.
+    offsets: Option<BTreeMap<String, Offset>>,
+    /// `true` if the offsets in memory differ from those in the checkpoint file.
+    changed: bool,
+    /// `true` if there was a valid checkpoint file when this process read it first.
+    was_found: bool,
+}
+
+impl OffsetsFile {
+    pub(super) fn new(name: &'static str) -> OffsetsFile {
+        OffsetsFile { name, copy_name: None, offsets: Mutex::default(), storing: Mutex::default() }
+    }
+
+    pub(super) fn with_copy(self, copy_name: &'static str) -> OffsetsFile {
+        OffsetsFile { copy_name: Some(copy_name), ..self }
+    }
+
+    /// Removes the second checkpoint file, if there is one, before anybody reads it.
+    pub(super) fn remove_copy(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        let Some(copy) = self.copy_name else { return Ok(()) };
+        match disk.remove_file(&dir.join(copy)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        }
+    }
+
+    pub(super) fn find(&self, disk: &Disk, dir: &Path, log: &str) -> io::Result<Option<Offset>> {
+        let mut state = lock(&self.offsets);
+        Ok(self.loaded(disk, dir, &mut state)?.get(log).copied())
+    }
+
+    /// Returns whether there was a valid checkpoint file when this process read it first.
+    pub(super) fn was_found(&self, disk: &Disk, dir: &Path) -> io::Result<bool> {
+        let mut state = lock(&self.offsets);
+        self.loaded(disk, dir, &mut state)?;
+        Ok(state.was_found)
+    }
+
+    pub(super) fn note(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
+        let mut state = lock(&self.offsets);
+        let offsets = self.loaded(disk, dir, &mut state)?;
+        // Most calls repeat the offset. Then the name isn't allocated again.
+        match offsets.get_mut(log) {
+            Some(noted) if *noted == offset => return Ok(()),
+            Some(noted) => *noted = offset,
+            None => _ = offsets.insert(log.to_owned(), offset),
+        }
+        state.changed = true;
+        Ok(())
+    }
+
+    /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetsFile::store`] writes it to the
+    /// checkpoint file.
+    pub(super) fn raise(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
+        let mut state = lock(&self.offsets);
+        let offsets = self.loaded(disk, dir, &mut state)?;
+        if offsets.get(log).is_some_and(|noted| *noted >= offset) {
+            return Ok(());
+        }
+        offsets.insert(log.to_owned(), offset);
+        state.changed = true;
+        Ok(())
+    }
+
+    /// Removes the offsets of `logs` from memory and from the checkpoint file.
+    pub(super) fn forget<'a>(
+        &self,
+        disk: &Disk,
+        dir: &Path,
+        logs: impl IntoIterator<Item = &'a str>,
+    ) -> io::Result<()> {
+        let mut state = lock(&self.offsets);
+        let offsets = self.loaded(disk, dir, &mut state)?;
+        let before = offsets.len();
+        for log in logs {
+            offsets.remove(log);
+        }
+        let has_forgotten = offsets.len() < before;
+        state.changed |= has_forgotten;
+        // An earlier call may have removed logs and found no room to write the file.
+        if !state.changed {
+            return Ok(());
+        }
+        // `store` locks `storing` before `offsets`.
+        drop(state);
+        self.store(disk, dir)
+    }
+
+    /// Replaces the checkpoint file, durably, if the offsets have changed.
+    pub(super) fn store(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        let _storing = lock(&self.storing);
+        let mut state = lock(&self.offsets);
+        let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
+        let text = encode(offsets);
+        // Cleared before the write, so that a change during the write sets it again.
+        state.changed = false;
+        // Other threads note offsets under this lock, and must not wait for the syncs.
+        drop(state);
+        let stored = self.replace(disk, dir, &text);
+        if stored.is_err() {
+            lock(&self.offsets).changed = true;
+        }
+        stored
+    }
+
+    /// Replaces the checkpoint file if the offsets have changed, or if there was no valid file.
+    pub(super) fn ensure(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
+        let mut state = lock(&self.offsets);
+        self.loaded(disk, dir, &mut state)?;
+        state.changed |= !state.was_found;
+        drop(state);
+        self.store(disk, dir)
+    }
+
+    fn replace(&self, disk: &Disk, dir: &Path, text: &[u8]) -> io::Result<()> {
+        disk.write_atomic(&dir.join(self.name), text)?;
+        match self.copy_name {
+            Some(copy) => disk.write_atomic(&dir.join(copy), &with_checksum(text)),
+            None => Ok(()),
+        }
+    }
+
+    fn loaded<'a>(
+        &self,
+        disk: &Disk,
+        dir: &Path,
+        state: &'a mut State,
+    ) -> io::Result<&'a mut BTreeMap<String, Offset>> {
+        if state.offsets.is_none() {
+            let copy = match self.copy_name {
+                Some(copy) => files::read_if_there(disk, &dir.join(copy))?,
+                None => None,
+            };
+            // The copy wins, because only it has a checksum.
+            let copied = copy.as_deref().and_then(without_checksum).and_then(decode);
+            let file = || files::read_if_there(disk, &dir.join(self.name));
+            let offsets = match copied {
+                Some(offsets) => Some(offsets),
+                None => file()?.and_then(|bytes| decode(&bytes)),
+            };
+            state.was_found = offsets.is_some();
+            state.offsets = Some(offsets.unwrap_or_default());
+        }
+        Ok(state.offsets.get_or_insert_default())
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {
+    let lines = offsets.iter().filter_map(|(name, offset)| {
+        let (topic, partition) = name.rsplit_once('-')?;
+        Some(format!("{topic} {partition} {offset}"))
+    });
+    let lines: Vec<String> = lines.collect();
+    checkpoint::encode(lines.iter())
+}
+
+fn decode(bytes: &[u8]) -> Option<BTreeMap<String, Offset>> {
+    checkpoint::decode(bytes, parse).map(|offsets| offsets.into_iter().collect())
+}
+
+fn parse(line: &str) -> Option<(String, Offset)> {
+    let mut words = line.split(' ');
+    let (topic, partition) = (words.next()?, checkpoint::number::<u32>(words.next()?)?);
+    let offset: i64 = checkpoint::number(words.next()?)?;
+    let is_whole = words.next().is_none() && offset >= 0;
+    is_whole.then(|| (format!("{topic}-{partition}"), Offset(offset)))
+}

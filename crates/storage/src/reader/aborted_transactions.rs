@@ -1,0 +1,175 @@
+//! Finds aborted transactions in the batches of a log, for segments whose index has lost some.
+//!
+//! A start rebuilds such an index ([`crate::recovery`]). If the loss is noticed later, readers get the entries from here, and the next
+//! start rebuilds the file.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use record::{Offset, TransactionResult};
+
+use super::LogReader;
+use crate::files;
+use crate::files::open_files::ReadMode;
+use crate::log_position::LogPosition;
+use crate::producers::{Producers, TransactionChange, snapshot};
+use crate::read_error::ReadError;
+use crate::segment::Segment;
+use crate::segment::header_replay::replay;
+use crate::segment::header_scan::LocatedBatch;
+use crate::shared_log::SegmentList;
+use crate::transactions::{AbortedTransaction, Unstable, is_loss, pick};
+
+/// The transactions that are open at one position in a log. Each batch from there on moves the position forward.
+pub(crate) struct TransactionReplay {
+    producers: Producers,
+    unstable: Unstable,
+}
+
+impl TransactionReplay {
+    /// Begins at the position up to which `producers` has the state of the producers.
+    pub(crate) fn new(producers: Producers) -> TransactionReplay {
+        let unstable = Unstable::default();
+        unstable.replace(producers.open_transactions().map(start));
+        TransactionReplay { producers, unstable }
+    }
+
+    /// Takes note of the next batch of the log, which lies in `segment`. Returns the transaction whose end the batch marks, if it was
+    /// aborted.
+    pub(crate) fn see(&mut self, segment: &Segment, batch: &LocatedBatch) -> io::Result<Option<AbortedTransaction>> {
+        let last_offset = batch.header.base_offset;
+        let first_offset = match self.producers.replay(&batch.header, last_offset) {
+            TransactionChange::None => return Ok(None),
+            TransactionChange::Begun => {
+                self.unstable.begin(start(last_offset));
+                return Ok(None);
+            }
+            TransactionChange::Ended(first_offset) => first_offset,
+        };
+        let last_stable_offset = self.unstable.end(first_offset, last_offset);
+        // Nobody needs the transactions that have ended.
+        self.unstable.first(last_offset + 1);
+        let is_aborted = batch.marker(segment)?.is_some_and(|marker| marker.result == TransactionResult::Abort);
+        let producer_id = batch.header.producer_id;
+        Ok(is_aborted.then_some(AbortedTransaction { producer_id, first_offset, last_offset, last_stable_offset }))
+    }
+}
+
+/// Returns the start of a transaction without its position in a file, which nobody needs here.
+fn start(offset: Offset) -> LogPosition {
+    LogPosition { offset, ..LogPosition::default() }
+}
+
+/// Returns the aborted transactions whose markers are in the last one of `segments`, which has `size` bytes. `segments` are the first
+/// ones of a log.
+pub(crate) fn in_last(segments: &[Arc<Segment>], size: u32) -> io::Result<Vec<AbortedTransaction>> {
+    let last = segments.len() - 1;
+    Ok(in_batches(segments, last, size)?.remove(&segments[last].base_offset).unwrap_or_default())
+}
+
+/// Returns the aborted transactions whose markers are in `segments`, from the number `first` on, by the base offsets of their segments.
+/// The last segment has `last_size` bytes. `segments` are the first ones of a log.
+pub(crate) fn in_batches(
+    segments: &[Arc<Segment>],
+    first: usize,
+    last_size: u32,
+) -> io::Result<BTreeMap<Offset, Vec<AbortedTransaction>>> {
+    let begin = segments[first].base_offset;
+    let (producers, from) = producers_before(&segments[first])?;
+    let (mut transactions, mut found) = (TransactionReplay::new(producers), BTreeMap::new());
+    replay(segments, last_size, from, |segment, batch| {
+        let aborted = transactions.see(segment, batch)?;
+        if let Some(aborted) = aborted.filter(|_| segment.base_offset >= begin) {
+            found.entry(segment.base_offset).or_insert_with(Vec::new).push(aborted);
+        }
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+/// Returns the producers in the newest snapshot that covers no batch of `segment`, and the offset up to which it covers the log.
+fn producers_before(segment: &Segment) -> io::Result<(Producers, Offset)> {
+    let (disk, dir) = (segment.files().disk(), segment.files().dir());
+    let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
+    // A power failure may have torn a snapshot. An older one gives the same state, after a longer replay.
+    for offset in offsets.into_iter().rev().filter(|offset| *offset <= segment.base_offset) {
+        if let Some(snapshot) = snapshot::load(disk, dir, offset)? {
+            return Ok((snapshot.producers, offset));
+        }
+    }
+    Ok((Producers::default(), Offset(0)))
+}
+
+impl LogReader {
+    /// Returns the aborted transactions that have records in `records`. Looks at the segments in `list` from the one at `first` on. If
+    /// an index has lost entries, they are found in the batches.
+    ///
+    /// # Errors
+    /// `NotCached` if the search would block on the disk and `mode` forbids that.
+    pub(crate) fn aborted_in(
+        &self,
+        list: &SegmentList,
+        first: Offset,
+        records: &Range<Offset>,
+        mode: ReadMode,
+    ) -> Result<Vec<AbortedTransaction>, ReadError> {
+        let (all, mut found) = (list.all(), Vec::new());
+        for index in all.len() - list.from(first).len()..all.len() {
+            let (segment, before) = (&all[index], found.len());
+            let collected = match segment.transactions.collect(records, mode, &mut found) {
+                Err(error) if is_loss(&error) && !segment.is_given_up() => {
+                    // The index may have given some entries before the error, and the batches give them again.
+                    found.truncate(before);
+                    self.collect_lost(&all[..=index], records, mode, &mut found)
+                }
+                collected => collected,
+            };
+            if collected.map_err(|error| segment.read_error(error))? {
+                break;
+            }
+        }
+        Ok(found)
+    }
+
+    /// Adds to `found` the aborted transactions whose markers are in the last one of `segments`, from its batches.
+    fn collect_lost(
+        &self,
+        segments: &[Arc<Segment>],
+        records: &Range<Offset>,
+        mode: ReadMode,
+        found: &mut Vec<AbortedTransaction>,
+    ) -> io::Result<bool> {
+        if mode == ReadMode::CachedOnly {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
+        let segment = segments.last().expect("the index belongs to a segment");
+        if segment.transactions.note_loss() {
+            report(segment);
+        }
+        let sealed_size = segment.sealed_size();
+        let entries = match in_last(segments, sealed_size.unwrap_or_else(|| segment.bytes_before(self.end()))) {
+            // Somebody has removed the batches as well.
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => Vec::new(),
+            entries => entries?,
+        };
+        let is_last = pick(&entries, records, found);
+        // The active segment may get more markers, so only the entries of a sealed one are final.
+        if sealed_size.is_some() {
+            segment.transactions.remember(entries);
+        }
+        Ok(is_last)
+    }
+}
+
+/// Reports that the index of a segment's aborted transactions has lost entries, and makes the next start look at the log's files.
+pub(crate) fn report(segment: &Segment) {
+    segment.files().note_leftovers();
+    tracing::warn!(
+        log = segment.files().name(),
+        segment = segment.base_offset.0,
+        "the index of aborted transactions is missing or damaged; the broker finds them in the batches, and the next start rebuilds the \
+         index"
+    );
+}

@@ -1,0 +1,58 @@
+//! The log that is being opened: its files and settings, and what is known about it beforehand.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use host::{Disk, File};
+use record::Offset;
+
+use crate::config::LogConfig;
+use crate::files::open_files::LogFiles;
+use crate::log_dir::LogDir;
+use crate::segment::Segment;
+
+/// The choice of who syncs the files that recovery accepts, and when.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Syncs {
+    /// Recovery syncs each file of the log itself.
+    PerFile,
+    /// The caller syncs the filesystem once for many logs, before any of them is used or its recovery point is noted.
+    ByCaller,
+    /// Nobody syncs yet. Only the process died, so the page cache still has everything, and the recovery point stays where it is.
+    Deferred,
+}
+
+/// The files and settings of a log that is being opened, and what is known about the log beforehand.
+#[derive(Clone, Copy)]
+pub(super) struct OpeningLog<'a> {
+    pub(super) dir: &'a LogDir,
+    /// The path of the log's own directory.
+    pub(super) path: &'a Path,
+    pub(super) files: &'a Arc<LogFiles>,
+    pub(super) config: &'a LogConfig,
+    pub(super) syncs: Syncs,
+    /// The log start offset in the checkpoint of the log directory.
+    pub(super) start: Offset,
+    /// `true` if the log directory has a checkpoint of recovery points. A log without a line in it was synced up to offset 0.
+    pub(super) has_recovery_point: bool,
+    /// The offset below which the files beside the batches are as they were written. Only a power failure may have changed others.
+    pub(super) durable_below: Offset,
+}
+
+impl<'a> OpeningLog<'a> {
+    pub(super) fn disk(self) -> &'a Disk {
+        self.dir.disk()
+    }
+
+    pub(super) fn segment(self, base_offset: Offset) -> io::Result<Segment> {
+        Segment::open(self.files, base_offset)
+    }
+
+    pub(super) fn sync_data(self, file: &File) -> io::Result<()> {
+        match self.syncs {
+            Syncs::PerFile => self.dir.watch_sync(file.sync_data()),
+            Syncs::ByCaller | Syncs::Deferred => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Lists the files in a log's directory by kind, for recovery.
+
+use std::io;
+
+use record::Offset;
+
+use super::context::OpeningLog;
+use crate::files::{self, offset_gaps};
+
+/// The files of a log by their kind, each in ascending order. Unknown files are left alone.
+#[derive(Debug, Default)]
+pub(super) struct Listing {
+    pub(super) logs: Vec<Offset>,
+    pub(super) snapshots: Vec<Offset>,
+    pub(super) windows: Vec<Offset>,
+    pub(super) damage: Vec<Offset>,
+    /// The segments with an index of aborted transactions.
+    pub(super) aborted: Vec<Offset>,
+    /// The segments with a note about such an index.
+    pub(super) noted: Vec<Offset>,
+    /// `true` if the log has the file `offset-gaps`: there may be gaps between its batches.
+    pub(super) has_gaps: bool,
+    /// The offset below which a compaction may have removed batches. All others there were synced before.
+    pub(super) compacted_below: Offset,
+    /// The names of files that an interrupted operation left in the log's directory.
+    pub(super) unfinished: Vec<String>,
+}
+
+impl Listing {
+    pub(super) fn read(opening: OpeningLog<'_>) -> io::Result<Listing> {
+        let mut listing = Listing::default();
+        for entry in opening.disk().read_dir(opening.path)? {
+            if !entry.is_dir {
+                listing.add(entry.name);
+            }
+        }
+        if listing.has_gaps {
+            listing.compacted_below = offset_gaps::compacted_below(opening.disk(), opening.path)?;
+        }
+        Ok(listing)
+    }
+
+    /// Adds a file of the log's directory to its kind. The names come sorted, and the numbers in them have leading zeros, so the
+    /// offsets ascend.
+    fn add(&mut self, name: String) {
+        let kinds = [
+            (files::LOG, &mut self.logs),
+            (files::SNAPSHOT, &mut self.snapshots),
+            (files::WINDOWS, &mut self.windows),
+            (files::DAMAGE, &mut self.damage),
+            (files::TXN_INDEX, &mut self.aborted),
+            (files::TXN_NOTE, &mut self.noted),
+        ];
+        for (extension, offsets) in kinds {
+            if let Some(offset) = files::offset_of(&name, extension) {
+                return offsets.push(offset);
+            }
+        }
+        self.has_gaps |= name == files::OFFSET_GAPS;
+        if is_unfinished(&name) {
+            self.unfinished.push(name);
+        }
+    }
+
+    pub(super) fn has_damage_file(&self, base_offset: Offset) -> bool {
+        self.damage.binary_search(&base_offset).is_ok()
+    }
+}
+
+/// Returns whether the file `name` is one that Ottla or Apache Kafka had not finished or not yet removed.
+fn is_unfinished(name: &str) -> bool {
+    let Some((stem, end)) = name.rsplit_once('.') else { return false };
+    let is_numbered = stem.len() > 20 && stem.bytes().take(20).all(|byte| byte.is_ascii_digit());
+    match end {
+        "deleted" | "cleaned" | "swap" => is_numbered,
+        "tmp" => {
+            let others = [
+                files::EPOCHS,
+                files::APPEND_TIMES,
+                files::OFFSET_GAPS,
+                files::PARTITION_METADATA,
+                files::PARTITION_METADATA_COPY,
+            ];
+            is_numbered || others.contains(&stem)
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,154 @@
+//! Opens the last segment of a log, the one that takes new batches, and finds its end.
+
+use std::io;
+
+use record::Offset;
+
+use super::context::OpeningLog;
+use super::file_listing::Listing;
+use super::lost_writes::{self, CrashState, Gap};
+use super::verification_start::Trusted;
+use super::{damage_file, segment_verification};
+use crate::config::LogConfig;
+use crate::files;
+use crate::read_error::ScanError;
+use crate::reader::timestamp_lookup;
+use crate::segment::Segment;
+use crate::segment::index::TimeEntry;
+use crate::segment::indexer::Indexer;
+
+/// The last segment of a log, with its end and the state of its indexes.
+pub(super) struct LastSegment {
+    pub(super) segment: Segment,
+    pub(super) size: u32,
+    pub(super) next_offset: Offset,
+    pub(super) indexer: Indexer,
+}
+
+impl LastSegment {
+    pub(super) fn empty(segment: Segment, config: &LogConfig) -> LastSegment {
+        let (next_offset, indexer) =
+            (segment.base_offset, Indexer::new(segment.base_offset, config.index_interval_bytes));
+        LastSegment { segment, size: 0, next_offset, indexer }
+    }
+}
+
+/// Verifies the last segment, except for the part that `trusted` exempts. Removes invalid bytes at the end of the segment and
+/// completes its indexes. If the crash took a batch and left later ones, returns the gap, at which the log must end, instead of
+/// the segment.
+pub(super) fn verify(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+    trusted: Trusted,
+    crash: &CrashState,
+) -> io::Result<Result<LastSegment, Gap>> {
+    let verified = segment_verification::read(opening, listing, base_offset, None, trusted)?;
+    // Before anything is changed, because the log may end earlier than this segment's last batch.
+    if let Some(gap) = lost_writes::find(opening, listing, crash, &verified, None)? {
+        return Ok(Err(gap));
+    }
+    let (size, next_offset) = (verified.extent.end, verified.extent.next_offset);
+    let log = verified.segment.log()?;
+    let torn_bytes = verified.len - size;
+    let (segment, indexer) = verified.settle(opening, listing)?;
+    // Removed now. Once later batches follow, these bytes would count as damage.
+    if torn_bytes > 0 {
+        tracing::warn!(log = %opening.path.display(), segment = base_offset.0, bytes = torn_bytes,
+            "a crash interrupted the last write to the log; its bytes were removed");
+        opening.dir.note_cut(opening.path);
+        log.set_len(u64::from(size))?;
+    }
+    // Also without a change: the last process may have left the batches in the page cache only.
+    opening.sync_data(&log)?;
+    Ok(Ok(LastSegment { segment, size, next_offset, indexer }))
+}
+
+/// Removes empty segments at the end of the log if the segment before them has lost its end, and returns the remaining ones.
+///
+/// A power failure may keep the name of a new segment and take the last batches of the one before. Those batches are then missing
+/// at the end of the log, like after any torn write. If the empty segment stayed, they would count as damage, readers could never
+/// pass it, and nothing would be saved by that. Below the recovery point nothing can be missing that way.
+pub(super) fn drop_empty<'l>(
+    opening: OpeningLog<'_>,
+    listing: &'l Listing,
+    trusted: Trusted,
+    recovery_point: Offset,
+) -> io::Result<&'l [Offset]> {
+    let mut logs = &listing.logs[..];
+    while let [.., before, last] = logs
+        && *last > opening.start.max(recovery_point)
+        && opening.segment(*last)?.file_len()? == 0
+    {
+        let verified = segment_verification::read(opening, listing, *before, Some(*last), trusted)?;
+        if verified.extent.next_offset == *last || !verified.found.is_empty() {
+            break;
+        }
+        tracing::warn!(log = %opening.path.display(), segment = last.0,
+            "an empty segment behind a segment without its end was removed");
+        for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::LOG] {
+            match opening.disk().remove_file(&files::path(opening.path, *last, extension)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => removed?,
+            }
+        }
+        // Durable before the earlier segment takes batches, whose offsets could pass the name of the removed one.
+        opening.disk().sync_dir(opening.path)?;
+        logs = &logs[..logs.len() - 1];
+    }
+    Ok(logs)
+}
+
+/// Finds the end of the last segment of a closed log. Returns `None` if the files show that the log was not closed.
+pub(super) fn resume(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+) -> io::Result<Option<LastSegment>> {
+    let segment = opening.segment(base_offset)?;
+    let size = segment.file_len()?;
+    let Some(known) = damage_file::known(opening, listing, &segment, size)? else { return Ok(None) };
+    let segment = segment.with_damage(known);
+    match find_end(&segment, size).and_then(|end| Ok((end, largest(&segment, size)?))) {
+        Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {
+            let indexer = Indexer::new(base_offset, opening.config.index_interval_bytes);
+            let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
+            Ok(Some(LastSegment { segment, size, next_offset, indexer }))
+        }
+        Ok(_) | Err(ScanError::NoBatch { .. }) => Ok(None),
+        Err(ScanError::Io(error)) => Err(error),
+    }
+}
+
+/// Returns the offset after the segment's last batch, and the number of bytes from the batch of the last index entry on. Returns
+/// `None` if the index contradicts the segment.
+pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u32)>, ScanError> {
+    let entry = segment.offset_index.last()?;
+    if let Some(entry) = entry
+        && !segment.agrees(entry, size)?
+    {
+        return Ok(None);
+    }
+    let from = entry.map_or(0, |entry| entry.position);
+    let mut scan = segment.scan(from, size);
+    let mut next_offset = segment.base_offset;
+    while let Some(batch) = scan.next()? {
+        next_offset = batch.header.next_offset();
+    }
+    Ok((next_offset <= segment.offset_limit()).then_some((next_offset, size - from)))
+}
+
+/// Returns the entry of the time index for the segment's largest timestamp, which closing a log writes. Returns `None` if the
+/// index lacks it.
+fn largest(segment: &Segment, size: u32) -> Result<Option<TimeEntry>, ScanError> {
+    let indexed = segment.time_index.last()?;
+    let start = TimeEntry { timestamp: record::Timestamp::NONE, relative_offset: 0 };
+    let Some(largest) = timestamp_lookup::find_largest(segment, Offset(i64::MAX), size)? else {
+        return Ok(Some(start));
+    };
+    Ok(match indexed {
+        Some(indexed) if indexed.timestamp == largest.timestamp => Some(indexed),
+        None if largest.timestamp <= start.timestamp => Some(start),
+        _ => None,
+    })
+}

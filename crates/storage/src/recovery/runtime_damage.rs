@@ -1,0 +1,44 @@
+//! Treats damage that is found in an open log like the damage that a start finds.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use record::Offset;
+
+use super::context::{OpeningLog, Syncs};
+use super::{damage_file, quarantine};
+use crate::config::LogConfig;
+use crate::files;
+use crate::log_dir::LogDir;
+use crate::segment::{Damage, Segment};
+
+/// Copies the damaged bytes of a sealed segment to the directory `quarantine`, and stores their positions durably for the next start.
+pub(crate) fn store_damage(dir: &LogDir, config: &LogConfig, segment: &Segment, found: &[Damage]) -> io::Result<()> {
+    damage_file::store(opened(dir, config, segment), segment, found)
+}
+
+/// Returns a free path in the directory `quarantine` for the segment's file of batches. Creates that directory durably.
+pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segment) -> io::Result<PathBuf> {
+    let opened = opened(dir, config, segment);
+    quarantine::free_name(opened, segment.base_offset)
+}
+
+/// Moves the segment's file of batches durably to `kept`, a path in the directory `quarantine`, and removes the list of its damage. The
+/// next start must find another file of batches that takes its place.
+pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Result<()> {
+    let (disk, path) = (dir.disk(), |extension| files::path(segment.files().dir(), segment.base_offset, extension));
+    disk.rename(&path(files::LOG), kept)?;
+    // The new name is durable before the caller syncs the old directory, so the file always has a name.
+    disk.sync_dir(kept.parent().expect("the path is one in a directory"))?;
+    match disk.remove_file(&path(files::DAMAGE)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+/// Returns the log of `segment`, which is open already, in the form that the functions of recovery take.
+fn opened<'a>(dir: &'a LogDir, config: &'a LogConfig, segment: &'a Segment) -> OpeningLog<'a> {
+    let files = segment.files();
+    let (syncs, start, has_recovery_point, durable_below) = (Syncs::PerFile, Offset(0), true, Offset(i64::MAX));
+    OpeningLog { dir, path: files.dir(), files, config, syncs, start, has_recovery_point, durable_below }
+}

@@ -1,0 +1,133 @@
+//! Opens the segments of a log that take no more batches, and verifies those that a crash may have changed.
+
+use std::io;
+
+use record::Offset;
+
+use super::context::OpeningLog;
+use super::file_listing::Listing;
+use super::last_segment::find_end;
+use super::lost_writes::{self, CrashState, Gap};
+use super::segment_verification::VerifiedSegment;
+use super::verification_start::Trusted;
+use super::{damage_file, segment_verification};
+use crate::read_error::ScanError;
+use crate::segment::{Damage, Segment};
+
+/// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time index or its
+/// list of damage is wrong, the whole segment is verified.
+///
+/// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in between, or
+/// the log was compacted. Readers pass such a gap, as in Apache Kafka.
+pub(super) fn trust(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+    next: Offset,
+) -> io::Result<Segment> {
+    let segment = opening.segment(base_offset)?;
+    let size = segment.file_len()?;
+    let Some(known) = damage_file::known(opening, listing, &segment, size)? else {
+        return verify(opening, listing, base_offset, next, Trusted::Nothing);
+    };
+    let segment = segment.with_damage(known);
+    let end = end(&segment, size)?;
+    if end.is_none_or(|end| end > next) || !indexes_fit(&segment, size)? {
+        return verify(opening, listing, base_offset, next, Trusted::Nothing);
+    }
+    let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
+    if let Some(end) = end.filter(|end| *end < next && !ends_in_damage) {
+        report_gap(opening, listing, end, next);
+    }
+    segment.seal(size);
+    Ok(segment)
+}
+
+fn report_gap(opening: OpeningLog<'_>, listing: &Listing, end: Offset, next: Offset) {
+    if next > listing.compacted_below {
+        tracing::warn!(log = %opening.path.display(), from = end.0, to = next.0,
+            "the log has no records between these offsets, perhaps because a segment was removed; readers pass the gap");
+    }
+}
+
+/// Opens a segment below the log start offset without verifying it, because nobody reads it any more.
+pub(super) fn keep(opening: OpeningLog<'_>, base_offset: Offset) -> io::Result<Segment> {
+    let segment = opening.segment(base_offset)?;
+    segment.seal(segment.file_len()?);
+    Ok(segment)
+}
+
+/// Verifies a sealed segment, except for the part that `trusted` exempts. If offsets are missing between its last batch and
+/// `next`, the base offset of the next segment, that is reported, but it isn't damage.
+fn verify(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+    next: Offset,
+    trusted: Trusted,
+) -> io::Result<Segment> {
+    let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
+    let end = verified.extent.next_offset;
+    // A segment without batches may be right only in front of a gap that a leader's log has, too.
+    let may_end_early = verified.len > 0 || listing.has_gaps;
+    let is_gap = may_end_early && verified.extent.end == verified.len && end < next;
+    if is_gap {
+        report_gap(opening, listing, end, next);
+    }
+    settle(opening, listing, verified, if is_gap { end } else { next })
+}
+
+/// Verifies a sealed segment after a crash, from the offset on below which all records were synced. If the crash took a batch and
+/// left later ones, returns the gap, at which the log must end, instead of the segment.
+pub(super) fn recover(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+    next: Offset,
+    crash: &CrashState,
+) -> io::Result<Result<Segment, Gap>> {
+    let trusted = Trusted::Below(crash.recovery_point);
+    let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
+    match lost_writes::find(opening, listing, crash, &verified, Some(next))? {
+        Some(gap) => Ok(Err(gap)),
+        None => settle(opening, listing, verified, next).map(Ok),
+    }
+}
+
+/// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. Bytes after its last
+/// valid batch count as damage, and so do batches that are missing below the offset `next`.
+fn settle(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    mut verified: VerifiedSegment,
+    next: Offset,
+) -> io::Result<Segment> {
+    let len = verified.len;
+    if verified.extent.end < len || verified.extent.next_offset < next {
+        let position = verified.extent.end;
+        verified.found.push(Damage { segment: verified.segment.base_offset, position, len: len - position });
+    }
+    verified.finish_times();
+    let (segment, _) = verified.settle(opening, listing)?;
+    segment.seal(len);
+    Ok(segment)
+}
+
+/// Returns the offset after the segment's last batch, or `None` if the segment is empty or doesn't end with a batch.
+fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
+    match find_end(segment, size) {
+        Ok(end) => Ok(end.map(|(end, _)| end)),
+        Err(ScanError::NoBatch { .. }) => Ok(None),
+        Err(ScanError::Io(error)) => Err(error),
+    }
+}
+
+/// Returns whether the last entry of the segment's time index fits the first `size` bytes of the segment's log file: the batch at
+/// the entry's offset exists, and its largest timestamp is that of the entry. Returns `false` for a segment without time entries,
+/// so that the segment is verified: it is small or has no timestamps.
+fn indexes_fit(segment: &Segment, size: u32) -> io::Result<bool> {
+    let Some(entry) = segment.time_index.last()? else { return Ok(false) };
+    let offset = segment.base_offset + i64::from(entry.relative_offset);
+    let batch = segment.find(offset, size);
+    Ok(batch.is_ok_and(|batch| batch.is_some_and(|batch| batch.header.max_timestamp == entry.timestamp)))
+}

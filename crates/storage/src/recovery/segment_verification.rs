@@ -1,0 +1,86 @@
+//! Verifies a segment: the batches that are not known to be valid, the indexes, and the damage that was found earlier.
+
+use std::io;
+
+use record::Offset;
+
+use super::context::OpeningLog;
+use super::damage_file;
+use super::file_listing::Listing;
+use super::find_batches::{DamagedBytes, Extent, find_batches};
+use super::verification_start::{Trusted, VerifyFrom};
+use crate::segment::index::{Entry, Index, OffsetEntry, TimeEntry};
+use crate::segment::indexer::Indexer;
+use crate::segment::{Damage, Segment};
+
+/// A segment whose valid batches and damage are known, and the entries that its indexes lack.
+pub(super) struct VerifiedSegment {
+    pub(super) segment: Segment,
+    pub(super) len: u32,
+    pub(super) extent: Extent,
+    pub(super) found: Vec<Damage>,
+    pub(super) indexer: Indexer,
+    offsets_kept: u32,
+    times_kept: u32,
+    offsets: Vec<OffsetEntry>,
+    times: Vec<TimeEntry>,
+}
+
+/// Finds the valid batches in the part of the segment that `trusted` doesn't exempt from verification. Their offsets are below
+/// `limit`, if there is one. Changes nothing.
+pub(super) fn read(
+    opening: OpeningLog<'_>,
+    listing: &Listing,
+    base_offset: Offset,
+    limit: Option<Offset>,
+    trusted: Trusted,
+) -> io::Result<VerifiedSegment> {
+    let segment = opening.segment(base_offset)?;
+    let len = segment.file_len()?;
+    let (known, trusted) = match damage_file::known(opening, listing, &segment, len)? {
+        Some(known) => (known, trusted),
+        // A list of damage that contradicts the segment shows that its bytes have changed.
+        None => (Vec::new(), Trusted::Nothing),
+    };
+    let segment = segment.with_damage(known);
+    let start = VerifyFrom::find(opening, &segment, len, trusted)?;
+    let limit = limit.unwrap_or(segment.offset_limit()).min(segment.offset_limit());
+    let VerifyFrom { position, offset, mut indexer, offsets_kept, times_kept, mut offsets, mut times } = start;
+    let extent = find_batches(&*segment.log()?, position, len, offset..limit, listing.has_gaps, |header, position| {
+        let (entry, time) = indexer.pass(header, position);
+        offsets.extend(entry);
+        times.extend(time);
+    })?;
+    let before =
+        segment.damage().iter().copied().filter(|damage| damage.end() <= position && damage.position < position);
+    let damaged = |DamagedBytes { bytes, .. }: &DamagedBytes| Damage {
+        segment: base_offset,
+        position: bytes.start,
+        len: bytes.end - bytes.start,
+    };
+    let found = before.chain(extent.damage.iter().map(damaged)).collect();
+    Ok(VerifiedSegment { segment, len, extent, found, indexer, offsets_kept, times_kept, offsets, times })
+}
+
+impl VerifiedSegment {
+    /// Adds the entry for the largest timestamp, with which the time index of every sealed segment ends.
+    pub(super) fn finish_times(&mut self) {
+        self.times.extend(self.indexer.time_entry());
+    }
+
+    /// Stores the damage of the segment, and writes the index entries that are missing or wrong.
+    pub(super) fn settle(self, opening: OpeningLog<'_>, listing: &Listing) -> io::Result<(Segment, Indexer)> {
+        // The damage is stored first. The new index entries lie behind it, and the next start trusts what they cover.
+        damage_file::remember(opening, listing, &self.segment, &self.found)?;
+        complete(&self.segment.offset_index, self.offsets_kept, &self.offsets)?;
+        complete(&self.segment.time_index, self.times_kept, &self.times)?;
+        Ok((self.segment.with_damage(self.found), self.indexer))
+    }
+}
+
+fn complete<E: Entry>(index: &Index<E>, kept: u32, added: &[E]) -> io::Result<()> {
+    if !index.has_exactly(kept) {
+        index.keep_first(kept)?;
+    }
+    index.append(added)
+}

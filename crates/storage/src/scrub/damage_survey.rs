@@ -1,0 +1,84 @@
+//! Finds the parts of a segment that belong to no valid batch.
+
+use std::io;
+use std::ops::Range;
+
+use host::DirectFile;
+use record::Offset;
+
+use super::bad_sectors::ReadableBytes;
+use crate::compaction::Pace;
+use crate::files::read_at::ReadAt;
+use crate::recovery::find_batches;
+use crate::segment::Segment;
+
+/// Records that a segment has lost to damage.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostRecords {
+    /// The positions of the damaged bytes in the segment's file of batches.
+    pub positions: Range<u32>,
+    /// The offsets that the records had.
+    pub offsets: Range<Offset>,
+}
+
+/// The damaged parts of a segment, in ascending order.
+#[derive(Debug)]
+pub(super) struct Survey {
+    /// The records that the disk has lost.
+    pub(super) on_disk: Vec<LostRecords>,
+    /// The records among them that the page cache doesn't have either.
+    pub(super) lost: Vec<LostRecords>,
+}
+
+impl Survey {
+    /// Reads all of a sealed segment, whose next one begins at the offset `end`. `file` is its file of batches.
+    pub(super) fn of(
+        segment: &Segment,
+        end: Offset,
+        file: &DirectFile,
+        may_have_gaps: bool,
+        pace: Pace<'_>,
+    ) -> io::Result<Survey> {
+        let size = segment.sealed_size().unwrap_or_default();
+        let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
+        let from_disk = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+        // The disk is read first, because the page cache may hide that the disk has lost something.
+        let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk)?;
+        let mut lost = Vec::new();
+        // Only what the page cache lacks, too, must come from another replica.
+        if !on_disk.is_empty() {
+            let file = segment.log()?;
+            let cached = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+            for part in &on_disk {
+                lost.extend(lost_in(segment, part, may_have_gaps, &cached)?);
+            }
+        }
+        Ok(Survey { on_disk, lost })
+    }
+}
+
+/// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid batches.
+fn lost_in(
+    segment: &Segment,
+    part: &LostRecords,
+    may_have_gaps: bool,
+    bytes: &dyn ReadAt,
+) -> io::Result<Vec<LostRecords>> {
+    // Where recovery has found that batches are missing, no byte is damaged.
+    let is_marked = |position| segment.damage().iter().any(|damage| damage.position == position);
+    // The position and the offset at which the next batch should begin.
+    let mut expected = (part.positions.start, part.offsets.start);
+    let mut lost = Vec::new();
+    let mut pass = |begin: (u32, Offset), end: (u32, Offset)| {
+        if begin.0 > expected.0 || begin.1 > expected.1 && is_marked(begin.0) {
+            lost.push(LostRecords { positions: expected.0..begin.0, offsets: expected.1..begin.1 });
+        }
+        expected = end;
+    };
+    let end = (part.positions.end, part.offsets.end);
+    find_batches(bytes, part.positions.start, end.0, part.offsets.clone(), may_have_gaps, |header, position| {
+        pass((position, header.base_offset), (position + header.total_len() as u32, header.next_offset()));
+    })?;
+    pass(end, end);
+    Ok(lost)
+}

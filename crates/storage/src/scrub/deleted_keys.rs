@@ -1,0 +1,190 @@
+//! Finds the keys whose tombstones were among the lost records, and are gone from the other replica, too.
+//!
+//! ```text
+//! this log        a=1   b=1   [lost: a=null, b=2]   c=1
+//! other replica                              b=2    c=1      it has removed the tombstone after delete.retention.ms
+//! ```
+//!
+//! The records of the other replica alone would give `a` its old value again. The other replica removes a value only if a later record has
+//! the same key. So a key was deleted if the other replica lacks its value, and no later record of it can be found.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
+
+use record::{Batch, Offset, RecordError, StoredRecords, emptied};
+use siphasher::sip128::SipHasher24;
+
+use super::error::RepairError;
+use super::intact_records::IntactRecords;
+use super::repair_options::RepairRun;
+use super::replica_reader::{KeyedRecord, ReplicaSource};
+use crate::compaction::segment_reader::RECORD_LIMITS;
+
+/// The number of bytes of memory that one key takes at most in a [`LastValues`].
+const KEY_BYTES: usize = 64;
+
+/// The offset of the last value of some keys. Keys are known by their hashes, as in a compaction.
+pub(super) struct LastValues {
+    offsets: BTreeMap<u128, Offset>,
+    hasher: SipHasher24,
+}
+
+/// The committed records with keys that the other replica has in place of the lost ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Replacements {
+    /// The number of lost offsets for which the other replica has no such record.
+    pub(super) missing: u64,
+    /// The number of tombstones among the records.
+    pub(super) tombstones: u64,
+}
+
+/// The search for the deleted keys of one damaged segment.
+pub(super) struct Search<'a> {
+    pub(super) run: &'a RepairRun<'a>,
+    pub(super) intact: IntactRecords<'a>,
+    /// The offsets of the segment's lost records, in ascending order.
+    pub(super) lost: &'a [Range<Offset>],
+}
+
+/// The offsets of the other replica's committed records, for questions in ascending order.
+struct ReplicaOffsets<'a> {
+    source: ReplicaSource<'a>,
+    read: VecDeque<Offset>,
+}
+
+impl LastValues {
+    /// Returns an empty set of keys. `secret` must be random.
+    pub(super) fn new(secret: &[u8; 16]) -> LastValues {
+        LastValues { offsets: BTreeMap::new(), hasher: SipHasher24::new_with_key(secret) }
+    }
+
+    /// Returns the number of keys.
+    pub(super) fn len(&self) -> usize {
+        self.offsets.len()
+    }
+
+    /// Returns the offset after the last one of the values; `None` without keys.
+    pub(super) fn end(&self) -> Option<Offset> {
+        self.offsets.values().max().map(|last| *last + 1)
+    }
+
+    /// Returns a batch without these values and the earlier records of their keys; `None` if it has none of them. A batch without records
+    /// stays, because the state of its producer may depend on it. The next compaction decides on that.
+    pub(super) fn remove_from(&self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Option<Vec<u8>>, RecordError> {
+        if self.offsets.is_empty() || batch.header().attributes.is_control() {
+            return Ok(None);
+        }
+        let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+        let last = |key: Option<&[u8]>| self.offsets.get(&self.hash(key?));
+        let keeps = records.iter().map(|record| record.map(|one| last(one.key).is_none_or(|last| one.offset > *last)));
+        let keeps = keeps.collect::<Result<Vec<bool>, _>>()?;
+        match (keeps.contains(&true), keeps.contains(&false)) {
+            (_, false) => Ok(None),
+            (false, true) => Ok(Some(emptied(batch.header()))),
+            (true, true) => records.rebuild(&keeps, None).map(Some),
+        }
+    }
+
+    fn insert(&mut self, value: KeyedRecord<'_>) {
+        self.offsets.insert(self.hash(value.key), value.offset);
+    }
+
+    /// Forgets the key of `record` if the record is later than the value.
+    fn supersede(&mut self, record: KeyedRecord<'_>) {
+        let key = self.hash(record.key);
+        if self.offsets.get(&key).is_some_and(|value| *value < record.offset) {
+            self.offsets.remove(&key);
+        }
+    }
+
+    fn hash(&self, key: &[u8]) -> u128 {
+        self.hasher.hash(key).as_u128()
+    }
+}
+
+impl Replacements {
+    /// Counts the records that the other replica has at the offsets `lost`.
+    pub(super) fn count(run: &RepairRun<'_>, lost: &[Range<Offset>]) -> Result<Replacements, RepairError> {
+        let mut counted = Replacements::default();
+        for offsets in lost {
+            counted.missing += u64::try_from(offsets.end - offsets.start).unwrap_or_default();
+            ReplicaSource::new(run.replica, offsets.clone()).visit_keys(|record| {
+                counted.missing = counted.missing.saturating_sub(u64::from(offsets.contains(&record.offset)));
+                counted.tombstones += u64::from(record.is_tombstone);
+                Ok(())
+            })?;
+        }
+        Ok(counted)
+    }
+}
+
+impl Search<'_> {
+    /// Returns the last values of the deleted keys. Reads the log several times if the memory doesn't hold all keys that are in doubt.
+    pub(super) fn run(&self) -> Result<LastValues, RepairError> {
+        let mut deleted = LastValues::new(&self.run.secret);
+        // A tombstone deletes only values in front of it.
+        let (mut from, end) = (self.intact.start(), self.lost.last().map_or(Offset(0), |last| last.start));
+        while from < end {
+            let room = (self.run.memory.map_bytes / KEY_BYTES).saturating_sub(deleted.len());
+            if room == 0 {
+                return Err(RepairError::TooManyKeys);
+            }
+            let (mut doubtful, next) = self.missing_values(from..end, room)?;
+            self.forget_superseded(&mut doubtful, next)?;
+            deleted.offsets.append(&mut doubtful.offsets);
+            from = next;
+        }
+        Ok(deleted)
+    }
+
+    /// Returns the values at `offsets` that are the last ones of their keys there, and that the other replica lacks. Ends when there are
+    /// `room` of them, and also returns the offset at which it has ended.
+    fn missing_values(&self, offsets: Range<Offset>, room: usize) -> Result<(LastValues, Offset), RepairError> {
+        let source = ReplicaSource::new(self.run.replica, offsets.clone());
+        let mut others = ReplicaOffsets { source, read: VecDeque::new() };
+        let mut missing = LastValues::new(&self.run.secret);
+        let end = self.intact.visit_keys(offsets, |record| {
+            missing.supersede(record);
+            if !record.is_tombstone && !others.has(record.offset)? {
+                missing.insert(record);
+            }
+            Ok(missing.len() < room)
+        })?;
+        Ok((missing, end))
+    }
+
+    /// Forgets the values whose keys have a later record: among the replacements of the lost ones, or in this log from the offset `from` on.
+    fn forget_superseded(&self, values: &mut LastValues, from: Offset) -> Result<(), RepairError> {
+        if values.len() == 0 {
+            return Ok(());
+        }
+        for offsets in self.lost {
+            ReplicaSource::new(self.run.replica, offsets.clone()).visit_keys(|record| {
+                values.supersede(record);
+                Ok(())
+            })?;
+        }
+        self.intact.visit_keys(from..self.run.stable, |record| {
+            values.supersede(record);
+            Ok(values.len() > 0)
+        })?;
+        Ok(())
+    }
+}
+
+impl ReplicaOffsets<'_> {
+    /// Returns whether the other replica has a committed record with a key at `offset`.
+    fn has(&mut self, offset: Offset) -> Result<bool, RepairError> {
+        loop {
+            while self.read.pop_front_if(|first| *first < offset).is_some() {}
+            if let Some(first) = self.read.front() {
+                return Ok(*first == offset);
+            }
+            let Some(batches) = self.source.next()? else { return Ok(false) };
+            batches.visit_keys(|record| {
+                self.read.push_back(record.offset);
+                Ok(())
+            })?;
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Reads the committed records of a damaged log that can still be read.
+
+use std::collections::BTreeMap;
+use std::iter::once;
+use std::ops::Range;
+
+use record::{BatchHeader, Offset, ProducerId};
+
+use super::error::RepairError;
+use super::repair_options::RepairRun;
+use super::replica_reader::{KeyedRecord, visit_keys};
+use crate::compaction::CompactionError;
+use crate::compaction::segment_reader::SegmentSource;
+use crate::files::open_files::ReadMode;
+use crate::reader::LogReader;
+use crate::segment::Segment;
+
+/// The committed records of a log outside of its known damage.
+pub(super) struct IntactRecords<'a> {
+    reader: &'a LogReader,
+    run: &'a RepairRun<'a>,
+    /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself may be lost.
+    aborted: BTreeMap<(ProducerId, Offset), Offset>,
+}
+
+impl<'a> IntactRecords<'a> {
+    /// Reads the indexes of the log's aborted transactions.
+    pub(super) fn of(reader: &'a LogReader, run: &'a RepairRun<'a>) -> Result<IntactRecords<'a>, CompactionError> {
+        let start = reader.log_start_offset();
+        let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..run.stable), ReadMode::MayBlock)?;
+        let aborted = aborted.iter().map(|one| ((one.producer_id, one.first_offset), one.last_offset)).collect();
+        Ok(IntactRecords { reader, run, aborted })
+    }
+
+    /// Returns the log start offset.
+    pub(super) fn start(&self) -> Offset {
+        self.reader.log_start_offset()
+    }
+
+    /// Calls `visit` with each committed record at `offsets` that has a key, until `visit` returns `false`. Returns the offset at which a
+    /// later call can continue: the one after that last record, or the end of `offsets`.
+    pub(super) fn visit_keys(
+        &self,
+        offsets: Range<Offset>,
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<bool, RepairError>,
+    ) -> Result<Offset, RepairError> {
+        let (log_end, list) = (self.reader.end(), self.reader.segment_list());
+        let (mut end, mut scratch) = (offsets.end, Vec::new());
+        for segment in list.from(offsets.start) {
+            for positions in intact_parts(segment, segment.bytes_before(log_end)) {
+                let mut source = SegmentSource::part(segment, positions, self.run.memory.buffer_bytes, self.run.pace)?;
+                while let Some(batch) = source.next()? {
+                    if batch.header().base_offset >= end {
+                        return Ok(end);
+                    }
+                    if batch.header().next_offset() <= offsets.start || !self.is_committed(batch.header()) {
+                        continue;
+                    }
+                    visit_keys(&batch, &mut scratch, |record| {
+                        if (offsets.start..end).contains(&record.offset) && !visit(record)? {
+                            end = record.offset + 1;
+                        }
+                        Ok(())
+                    })?;
+                }
+            }
+        }
+        Ok(end)
+    }
+
+    /// Returns whether consumers of committed records get the records of a batch.
+    fn is_committed(&self, header: &BatchHeader) -> bool {
+        let BatchHeader { producer_id, base_offset, attributes, .. } = *header;
+        let latest = self.aborted.range((producer_id, Offset(i64::MIN))..=(producer_id, base_offset)).next_back();
+        let is_aborted = attributes.is_transactional() && latest.is_some_and(|(_, marker)| base_offset < *marker);
+        !attributes.is_control() && !is_aborted
+    }
+}
+
+/// Returns the positions in the first `size` bytes of a segment that lie before, between and behind its known damage.
+fn intact_parts(segment: &Segment, size: u32) -> impl Iterator<Item = Range<u32>> {
+    let starts = once(0).chain(segment.damage().iter().map(|damage| damage.end()));
+    let ends = segment.damage().iter().map(|damage| damage.position).chain(once(size));
+    starts.zip(ends).map(|(start, end)| start..end).filter(|positions| !positions.is_empty())
+}

@@ -1,0 +1,124 @@
+//! Reads the batches of another replica, and checks them.
+
+use std::io;
+use std::ops::Range;
+
+use record::{Batch, FinishedBatches, Offset, RecordError, StoredRecords, batches};
+
+use super::error::RepairError;
+use super::repair_options::{ReadReplica, ReplicaRecords};
+use crate::compaction::segment_reader::RECORD_LIMITS;
+use crate::compaction::transactions::SeenTransactions;
+
+/// The batches that another replica has at a range of offsets, a few at a time.
+pub(super) struct ReplicaSource<'a> {
+    replica: ReadReplica<'a>,
+    /// The offsets that are not read yet.
+    rest: Range<Offset>,
+}
+
+/// Batches of another replica whose checksums and offsets are right.
+pub(super) struct CheckedBatches(ReplicaRecords);
+
+/// A committed record with a key.
+#[derive(Clone, Copy)]
+pub(super) struct KeyedRecord<'a> {
+    pub(super) offset: Offset,
+    pub(super) key: &'a [u8],
+    pub(super) is_tombstone: bool,
+}
+
+impl<'a> ReplicaSource<'a> {
+    /// Begins with the batch that has the first of `offsets`.
+    pub(super) fn new(replica: ReadReplica<'a>, offsets: Range<Offset>) -> ReplicaSource<'a> {
+        ReplicaSource { replica, rest: offsets }
+    }
+
+    /// Returns the next batches that begin within the range, or `None` if no batch is left.
+    pub(super) fn next(&mut self) -> Result<Option<CheckedBatches>, RepairError> {
+        let Range { start: next, end } = self.rest;
+        if next >= end {
+            return Ok(None);
+        }
+        let mut records = (self.replica)(next).map_err(|error| match error.kind() {
+            io::ErrorKind::Interrupted => RepairError::GivenUp,
+            _ => RepairError::Replica(error.to_string()),
+        })?;
+        let found =
+            FinishedBatches::check(&records.batches).map_err(|error| RepairError::Replica(error.to_string()))?;
+        let Some(last) = found.last() else {
+            // A compaction may have left nothing up to its end.
+            let is_end = records.batches.is_empty() && records.end >= end;
+            let missing = || RepairError::Replica(format!("it sends no records from offset {next} on"));
+            return if is_end { Ok(None) } else { Err(missing()) };
+        };
+        // Without progress the caller would ask for the same offset forever.
+        if last.next_offset() <= next {
+            return Err(RepairError::Replica(format!("it sends other records than those from offset {next} on")));
+        }
+        self.rest.start = last.next_offset();
+        let len =
+            found.iter().take_while(|batch| batch.header().base_offset < end).map(|batch| batch.bytes().len()).sum();
+        records.batches.truncate(len);
+        Ok(Some(CheckedBatches(records)))
+    }
+
+    /// Calls `visit` with each committed record of the remaining batches that has a key.
+    pub(super) fn visit_keys(
+        mut self,
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
+    ) -> Result<(), RepairError> {
+        while let Some(batches) = self.next()? {
+            batches.visit_keys(&mut visit)?;
+        }
+        Ok(())
+    }
+}
+
+impl CheckedBatches {
+    /// Returns the batches in the order of their offsets.
+    pub(super) fn iter(&self) -> impl Iterator<Item = Batch<'_>> {
+        batches(&self.0.batches).map(|batch| batch.expect("the batches were checked"))
+    }
+
+    /// Returns the state of transactions before the first batch.
+    pub(super) fn transactions(&self) -> SeenTransactions {
+        SeenTransactions::new(self.0.aborted.clone())
+    }
+
+    /// Calls `visit` with each committed record that has a key.
+    pub(super) fn visit_keys(
+        &self,
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
+    ) -> Result<(), RepairError> {
+        let (mut transactions, mut scratch) = (self.transactions(), Vec::new());
+        for batch in self.iter() {
+            if batch.header().attributes.is_control() {
+                transactions.see_control(&batch).map_err(unreadable)?;
+            } else if !transactions.see_data(&batch) {
+                visit_keys(&batch, &mut scratch, &mut visit)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Calls `visit` with each record of a batch that has a key. `scratch` is a buffer that all batches use one after the other.
+pub(super) fn visit_keys(
+    batch: &Batch<'_>,
+    scratch: &mut Vec<u8>,
+    mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
+) -> Result<(), RepairError> {
+    for record in StoredRecords::open(batch, &RECORD_LIMITS, scratch).map_err(unreadable)?.iter() {
+        let record = record.map_err(unreadable)?;
+        if let Some(key) = record.key {
+            visit(KeyedRecord { offset: record.offset, key, is_tombstone: record.value.is_none() })?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the error for records that can't be read although the checksum of their batch is right.
+pub(super) fn unreadable(error: RecordError) -> RepairError {
+    RepairError::Replica(error.to_string())
+}

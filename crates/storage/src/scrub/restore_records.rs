@@ -1,0 +1,116 @@
+//! Brings back the lost records of a segment from another replica.
+//!
+//! Where this log was never compacted, it gets the other replica's batches byte for byte. In its compacted part, such a copy could bring
+//! back a deleted key: the other replica may still have an old value whose tombstone this log has removed already. So the batches are
+//! compacted on the way: by the keys of everything that the other replica has up to the end of this log's compacted part.
+//!
+//! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the keys: whatever is
+//! still there then has no later record, unless its key was seen.
+
+use std::ops::Range;
+
+use record::{Batch, Offset};
+
+use super::abort_markers::AbortMarkers;
+use super::error::RepairError;
+use super::repair_options::RepairRun;
+use super::replica_reader::{KeyedRecord, ReplicaSource, unreadable};
+use crate::compaction::key_map::{KeyMap, KeyMapLimits};
+use crate::compaction::record_filter::{Filter, MappedKeys, Verdict};
+use crate::compaction::segment_writer::Output;
+use crate::compaction::transactions::SeenTransactions;
+use crate::producers::LastBatches;
+
+/// Writes lost records to the repaired segment.
+pub(super) struct Restore<'a> {
+    pub(super) run: &'a RepairRun<'a>,
+    pub(super) last_batches: &'a LastBatches,
+    pub(super) log_start_offset: Offset,
+    /// The offset up to which this log is compacted.
+    pub(super) compacted_to: Offset,
+    /// The abort markers in the segment.
+    pub(super) markers: AbortMarkers<'a>,
+    /// `true` if some of the lost offsets have no records now.
+    pub(super) has_gaps: bool,
+}
+
+impl Restore<'_> {
+    /// Adds the records of the other replica at the offsets `lost`. Deleted records are left out.
+    pub(super) fn write(&mut self, lost: &Range<Offset>, output: &mut Output<'_>) -> Result<(), RepairError> {
+        let wanted = lost.start.max(self.log_start_offset)..lost.end;
+        let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
+        let (run, last_batches) = (self.run, self.last_batches);
+        let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
+        let (mut written_to, mut scratch) = (wanted.start, Vec::new());
+        let mut source = ReplicaSource::new(run.replica, wanted.clone());
+        self.markers.skip_to(wanted.start);
+        while let Some(batches) = source.next()? {
+            if let Some(filter) = &mut filter {
+                filter.transactions = batches.transactions();
+            }
+            for batch in batches.iter() {
+                let header = batch.header();
+                // Such a batch would overlap the intact ones around the damage.
+                if header.base_offset < lost.start || header.next_offset() > lost.end {
+                    let (from, to) = (header.base_offset, header.next_offset());
+                    return Err(RepairError::Replica(format!(
+                        "its batch from offset {from} to {to} belongs elsewhere"
+                    )));
+                }
+                let verdict =
+                    filter.as_mut().map_or(Ok(Verdict::Keep), |filter| judge(filter, &batch, &mut scratch))?;
+                self.markers.write_below(header.base_offset, output)?;
+                if self.markers.is_emptied(&batch) {
+                    continue;
+                }
+                self.markers.skip_to(header.next_offset());
+                match verdict {
+                    Verdict::Keep => output.keep(&batch)?,
+                    Verdict::Replace(bytes) => output.replace(&bytes)?,
+                    Verdict::Drop => continue,
+                }
+                self.has_gaps |= header.base_offset > written_to;
+                written_to = header.next_offset();
+            }
+        }
+        self.has_gaps |= written_to < wanted.end;
+        self.markers.write_below(wanted.end, output)
+    }
+
+    /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this log's compacted part.
+    fn map_keys(&self, lost: &Range<Offset>) -> Result<MappedKeys, RepairError> {
+        let (memory, end) = (self.run.memory, self.compacted_to);
+        let limits = KeyMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
+        let count = u64::try_from(lost.end - lost.start).unwrap_or_default();
+        let mut keys = KeyMap::new(limits, count, &self.run.secret);
+        ReplicaSource::new(self.run.replica, lost.start..end).visit_keys(|KeyedRecord { offset, key, .. }| {
+            let key = keys.hash(key);
+            let counts = offset < end && (offset < lost.end || keys.get(key).is_some());
+            if counts && !keys.put(key, offset) { Err(RepairError::TooManyKeys) } else { Ok(()) }
+        })?;
+        Ok(MappedKeys { keys, end })
+    }
+}
+
+/// Returns the rules for lost records in the compacted part of the log.
+fn filter<'m>(run: &RepairRun<'_>, last_batches: &'m LastBatches, mapped: &'m MappedKeys) -> Filter<'m> {
+    Filter {
+        mapped,
+        now: run.now,
+        delete_retention_ms: run.delete_retention_ms,
+        keeps_deletions: false,
+        last_batches,
+        end: Offset(i64::MAX),
+        transactions: SeenTransactions::default(),
+    }
+}
+
+/// Decides on a batch in the compacted part of the log.
+fn judge(filter: &mut Filter<'_>, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RepairError> {
+    if !batch.header().attributes.is_control() {
+        return Ok(filter.judge(batch, scratch)?);
+    }
+    // The marker may end a transaction whose records are elsewhere in this log.
+    let seen = filter.transactions.see_control(batch);
+    seen.map(|_| Verdict::Keep).map_err(unreadable)
+}

@@ -1,0 +1,193 @@
+//! Tests that consumers of committed records get no others if an index of aborted transactions is missing, cut or damaged, and that the
+//! next start rebuilds the file. Nothing but the batches is irreplaceable.
+
+use std::path::Path;
+
+use host::sim::OpKind;
+use host::{Disk, Open, SimDisk};
+use record::TransactionResult::{Abort, Commit};
+
+use super::{Action, Model, committed};
+use crate::tests::support::*;
+use crate::{LastStop, Log, NewLog, ReadError};
+
+const STOPS: [LastStop; 3] = [LastStop::Clean, LastStop::ProcessCrash, LastStop::PowerFailure];
+
+/// The steps of three producers whose transactions overlap, and span several segments of [`small`].
+const STEPS: [Action; 9] = [
+    Action::Write(1),
+    Action::Write(2),
+    Action::Plain,
+    Action::End(1, Abort),
+    Action::Write(3),
+    Action::End(2, Abort),
+    Action::Write(1),
+    Action::End(3, Commit),
+    Action::End(1, Abort),
+];
+
+fn write(log: &mut Log, model: &mut Model) {
+    STEPS.iter().cycle().take(5 * STEPS.len()).for_each(|step| model.run(log, *step));
+}
+
+/// Returns a disk with a log of several segments with aborted transactions, and the records that consumers should get.
+fn written(is_closed: bool) -> (SimDisk, Model) {
+    let (sim, mut model) = (SimDisk::new(), Model::default());
+    let mut log = create(&sim, small());
+    write(&mut log, &mut model);
+    if is_closed {
+        log.close().unwrap();
+    }
+    (sim, model)
+}
+
+/// A function that damages the content of an index.
+type Loss = fn(Vec<u8>) -> Option<Vec<u8>>;
+
+/// The ways in which an index may be lost. Each returns the changed bytes, or `None` if the file is to be removed.
+const LOSSES: [(&str, Loss); 8] = [
+    ("missing", |_| None),
+    ("empty", |_| Some(Vec::new())),
+    ("without its last entry", |bytes| Some(bytes[..bytes.len() - 34].to_vec())),
+    ("cut", |bytes| Some(bytes[..bytes.len() - 5].to_vec())),
+    ("zeroed", |bytes| Some(vec![0; bytes.len()])),
+    ("with another producer", |bytes| changed(bytes, 9)),
+    ("with another start", |bytes| changed(bytes, 17)),
+    ("with garbage behind", |bytes| Some([&bytes[..], &[0xEE; 34]].concat())),
+];
+
+fn changed(mut bytes: Vec<u8>, at: usize) -> Option<Vec<u8>> {
+    bytes[at] ^= 1;
+    Some(bytes)
+}
+
+fn lose(sim: &SimDisk, path: &Path, loss: Loss) {
+    let disk = Disk::sim(sim.clone());
+    let Some(bytes) = loss(disk.read(path).unwrap()) else { return disk.remove_file(path).unwrap() };
+    let file = disk.open(path, Open::ReadWrite).unwrap();
+    file.set_len(0).unwrap();
+    file.write_all_at(&bytes, 0).unwrap();
+}
+
+#[test]
+fn a_start_rebuilds_each_lost_index() {
+    for is_closed in [true, false] {
+        let (sim, model) = written(is_closed);
+        let indexes = files(&sim, ".txnindex");
+        assert!(indexes.len() > 3, "{indexes:?}");
+        // A log that was not closed was never stopped cleanly.
+        let stops = if is_closed { &STOPS[..] } else { &STOPS[1..] };
+        for (stop, path) in stops.iter().flat_map(|stop| indexes.iter().map(move |path| (*stop, path))) {
+            for (what, loss) in LOSSES {
+                let copy = sim.fork_after_process_crash();
+                let before = Disk::sim(copy.clone()).read(path).unwrap();
+                lose(&copy, path, loss);
+                let log = open(&copy, small(), stop);
+                let context = format!("closed: {is_closed}, {stop:?}, {} {what}", path.display());
+                assert_eq!(committed(&log.reader()), model.expected(), "{context}");
+                assert!(Disk::sim(copy).read(path).unwrap() == before, "{context}");
+            }
+        }
+    }
+}
+
+/// The indexes of Apache Kafka and of earlier versions have no notes beside them. The first start that looks at them adds these.
+#[test]
+fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
+    let (sim, model) = written(true);
+    let disk = Disk::sim(sim.clone());
+    let (notes, indexes) = (files(&sim, ".aborted"), files(&sim, ".txnindex"));
+    assert_eq!(notes.len(), indexes.len());
+    notes.iter().for_each(|path| disk.remove_file(path).unwrap());
+    let log = open(&sim, small(), LastStop::Clean);
+    assert_eq!(committed(&log.reader()), model.expected());
+    log.close().unwrap();
+    assert_eq!(files(&sim, ".aborted"), notes);
+    indexes.iter().for_each(|path| disk.remove_file(path).unwrap());
+    assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
+    assert_eq!(files(&sim, ".txnindex"), indexes);
+}
+
+/// Returns many logs, which a start opens without looking at their files, and the committed records of the first one.
+fn many() -> (SimDisk, Model) {
+    let (sim, mut model) = (SimDisk::new(), Model::default());
+    let dir = log_dir(&sim);
+    dir.begin_session().unwrap();
+    let names = [NAME, "b-0", "c-0", "d-0", "e-0", "f-0"];
+    let wanted =
+        names.map(|name| NewLog { name: name.to_owned(), topic_id: TOPIC_ID, config: small().into() }).to_vec();
+    let mut logs: Vec<Log> = dir.create_logs(wanted, 1).into_iter().map(Result::unwrap).collect();
+    write(&mut logs[0], &mut model);
+    assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
+    dir.mark_clean_shutdown().unwrap();
+    (sim, model)
+}
+
+#[test]
+fn a_start_that_looks_at_no_file_serves_no_aborted_record_either() {
+    let (sim, model) = many();
+    let indexes = files(&sim, ".txnindex");
+    for path in &indexes {
+        for (what, loss) in LOSSES {
+            let copy = sim.fork_after_process_crash();
+            let before = Disk::sim(copy.clone()).read(path).unwrap();
+            lose(&copy, path, loss);
+            for round in 0..2 {
+                let dir = log_dir(&copy);
+                assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
+                let wanted: Vec<_> = dir.logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
+                let logs = dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {});
+                let logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
+                let log = logs.iter().find(|log| log.name() == NAME).unwrap();
+                assert_eq!(committed(&log.reader()), model.expected(), "round {round}, {} {what}", path.display());
+                assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
+                dir.mark_clean_shutdown().unwrap();
+            }
+            let now = Disk::sim(copy).read(path).unwrap();
+            assert!(now == before || what == "with garbage behind", "{} {what}", path.display());
+        }
+    }
+}
+
+#[test]
+fn an_index_may_be_removed_while_its_log_is_open() {
+    let (sim, mut model) = written(true);
+    let mut log = open(&sim, small(), LastStop::Clean);
+    let reader = log.reader();
+    assert_eq!(committed(&reader), model.expected());
+    let disk = Disk::sim(sim.clone());
+    for round in 0..2 {
+        log.reader().segment_list().all().iter().for_each(|segment| segment.close_files());
+        files(&sim, ".txnindex").iter().for_each(|path| disk.remove_file(path).unwrap());
+        let options = ReadOptions { max_bytes: 100, ..ReadOptions::up_to(reader.end()) };
+        // Opens the other files of the segment again.
+        reader.read(record::Offset(0), options).unwrap();
+        let cached = reader.read_committed(record::Offset(0), ReadOptions { mode: ReadMode::CachedOnly, ..options });
+        // In the second round the entries are in memory.
+        assert!(round == 1 || matches!(cached, Err(ReadError::NotCached)), "{cached:?}");
+        assert_eq!(committed(&reader), model.expected());
+        assert_eq!(committed(&reader), model.expected(), "and again");
+        write(&mut log, &mut model);
+        assert_eq!(committed(&reader), model.expected());
+    }
+    let killed = sim.fork_after_process_crash();
+    assert_eq!(committed(&open(&killed, small(), LastStop::ProcessCrash).reader()), model.expected());
+    log.close().unwrap();
+    assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
+}
+
+/// Most logs have no aborted transactions, and nothing is written about them.
+#[test]
+fn a_log_without_aborted_transactions_has_no_such_files() {
+    let sim = SimDisk::new();
+    let (mut log, mut model) = (create(&sim, small()), Model::default());
+    for _ in 0..20 {
+        [Action::Write(1), Action::Plain, Action::End(1, Commit)].iter().for_each(|step| model.run(&mut log, *step));
+    }
+    log.close().unwrap();
+    assert_eq!((files(&sim, ".txnindex"), files(&sim, ".aborted")), (vec![], vec![]));
+    let before = sim.call_count(OpKind::Write);
+    let log = open(&sim, small(), LastStop::Clean);
+    assert_eq!(committed(&log.reader()), model.expected());
+    assert_eq!(sim.call_count(OpKind::Write), before);
+}

@@ -1,0 +1,69 @@
+//! The note beside the index of a segment's aborted transactions. By the note a start sees whether the index is whole: a missing index
+//! looks like that of a segment without aborted transactions.
+//!
+//! ```text
+//! <base offset>.aborted   1f0c33a9         CRC-32C of everything below, in hex
+//!                         0                the version of the format
+//!                         1                the number of lines that follow
+//!                         2 2774127263     a number of entries at the start of the index, and their checksum
+//! ```
+//!
+//! A note is written when its segment is sealed, with each snapshot of the producers, and when the log is closed. It is not synced.
+//! If it contradicts the index, the batches decide, so a wrong note costs only time. Without a note the index counts as whole: Apache
+//! Kafka and earlier versions write none.
+
+use record::crc32c;
+
+use crate::files::checkpoint;
+
+/// The number of entries at the start of an index of aborted transactions, and their checksum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct IndexNote {
+    pub(crate) entries: u32,
+    /// The CRC-32C of the CRC-32Cs of the entries' pieces, each of [`PIECE_BYTES`].
+    pub(crate) checksum: u32,
+}
+
+/// The number of bytes of an index whose checksum is computed at a time, so that a long index is never in memory as a whole.
+pub(crate) const PIECE_BYTES: usize = 1 << 16;
+
+impl IndexNote {
+    /// Returns the note for an index with `entries` entries, which are encoded in `bytes`.
+    pub(crate) fn of(entries: usize, bytes: &[u8]) -> IndexNote {
+        let sums: Vec<u8> = bytes.chunks(PIECE_BYTES).flat_map(|piece| crc32c(piece).to_be_bytes()).collect();
+        IndexNote { entries: u32::try_from(entries).unwrap_or(u32::MAX), checksum: crc32c(&sums) }
+    }
+
+    /// Returns the content of the file with this note.
+    pub(crate) fn encode(self) -> Vec<u8> {
+        let line = format!("{} {}", self.entries, self.checksum);
+        checkpoint::with_checksum(&checkpoint::encode([line].iter()))
+    }
+
+    /// Returns the note in a file, or `None` if the file is damaged.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<IndexNote> {
+        let notes = checkpoint::decode(checkpoint::without_checksum(bytes)?, |line| {
+            let (entries, checksum) = line.split_once(' ')?;
+            Some(IndexNote { entries: checkpoint::number(entries)?, checksum: checkpoint::number(checksum)? })
+        })?;
+        notes.first().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_note_counts_as_none() {
+        let note = IndexNote::of(2, &[7; 68]);
+        let bytes = note.encode();
+        assert_eq!(IndexNote::decode(&bytes), Some(note));
+        for bit in 0..bytes.len() * 8 {
+            let mut damaged = bytes.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(IndexNote::decode(&damaged), None, "bit {bit}");
+        }
+        assert_eq!(IndexNote::decode(b""), None);
+    }
+}
