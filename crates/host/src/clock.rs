@@ -16,7 +16,7 @@ enum ClockKind {
 
 impl Clock {
     /// Returns the clock of the system.
-    #[expect(clippy::disallowed_methods, reason = "this is the door to the clock")]
+    #[expect(clippy::disallowed_methods, reason = "only this module reads the clock")]
     pub fn real() -> Clock {
         Clock(ClockKind::Real { start: Instant::now() })
     }
@@ -43,7 +43,7 @@ impl Clock {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "this is the door to the clock")]
+#[expect(clippy::disallowed_methods, reason = "only this module reads the clock")]
 fn wall_ms() -> i64 {
     let ms = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
     match SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) {

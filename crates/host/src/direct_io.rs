@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use crate::disk::{Disk, File};
-use crate::filesystem_types::Open;
+use crate::filesystem_types::OpenMode;
 use crate::page_cache;
 
 /// A file that is read from the disk itself (`O_DIRECT`). The page cache stays as it is: nothing enters it, and nothing leaves it.
@@ -29,7 +29,7 @@ impl DirectFile {
             // Some filesystems open such files, but refuse the reads.
             Ok(file) if !file.read_exact_at(&mut [0], 0).is_err_and(|error| is_refused(&error)) => Ok(file),
             Err(error) if !is_refused(&error) => Err(error),
-            _ => disk.open(path, Open::Read).map(DirectFile::through_cache),
+            _ => disk.open(path, OpenMode::Read).map(DirectFile::through_cache),
         }
     }
 
@@ -89,7 +89,7 @@ mod tests {
         let (path, disk) = (dir.join("file"), Disk::real());
         let content: Vec<u8> = (0..LEN + 100).map(|at| (at % 251) as u8).collect();
         disk.write_atomic(&path, &content).unwrap();
-        let file = disk.open(&path, Open::Read).unwrap();
+        let file = disk.open(&path, OpenMode::Read).unwrap();
         file.fd().into_iter().for_each(page_cache::read_nothing_ahead);
         file.forget_cached(0, LEN + 4096);
         file.read_exact_at(&mut vec![0; 64 << 10], 0).unwrap();
@@ -101,7 +101,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let Some((path, content)) = half_cold(dir.path()) else { return };
         let disk = Disk::real();
-        let through_cache = DirectFile::through_cache(disk.open(&path, Open::Read).unwrap());
+        let through_cache = DirectFile::through_cache(disk.open(&path, OpenMode::Read).unwrap());
         for file in [DirectFile::open(&disk, &path).unwrap(), through_cache] {
             for (position, len) in [(0, 10), (4095, 2), (100_000, 70_000), (LEN - 7, 107), (LEN, 0)] {
                 let mut buffer = vec![0; len];

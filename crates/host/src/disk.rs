@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use crate::filesystem_types::{DirEntry, Open};
-use crate::os_filesystem::Readers;
+use crate::filesystem_types::{DirEntry, OpenMode};
+use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
 
 /// The filesystem of the operating system or a simulated one. Clones use the same one.
 #[derive(Clone, Debug)]
-pub struct Disk(DiskKind, Readers);
+pub struct Disk(DiskKind, FilePermissions);
 
 #[derive(Clone, Debug)]
 enum DiskKind {
@@ -33,24 +33,24 @@ pub struct DirLock {
 #[derive(Debug)]
 #[expect(dead_code, reason = "the locks are only held")]
 enum HeldLock {
-    Real(os_filesystem::Lock),
+    Real(os_filesystem::LockedFile),
     Sim(SimLock),
 }
 
 impl Disk {
     /// Returns the filesystem of the operating system.
     pub fn real() -> Disk {
-        Disk(DiskKind::Real, Readers::ByUmask)
+        Disk(DiskKind::Real, FilePermissions::ByUmask)
     }
 
     /// Returns the simulated filesystem `disk`.
     pub fn sim(disk: SimDisk) -> Disk {
-        Disk(DiskKind::Sim(disk), Readers::ByUmask)
+        Disk(DiskKind::Sim(disk), FilePermissions::ByUmask)
     }
 
     /// Returns the same filesystem, on which only the owner can open the files and directories that it creates.
     pub fn private(&self) -> Disk {
-        Disk(self.0.clone(), Readers::Owner)
+        Disk(self.0.clone(), FilePermissions::Owner)
     }
 
     /// Takes all permissions for `path` from everybody but its owner; for a directory, also those for the files in it.
@@ -64,8 +64,8 @@ impl Disk {
     /// Opens the file `path`. `how` decides whether the file may be written, and whether it must exist or is created.
     ///
     /// # Errors
-    /// `NotFound`, `AlreadyExists` (for [`Open::CreateNew`] and [`Open::CreatePrivate`]), and any other error of the system.
-    pub fn open(&self, path: &Path, how: Open) -> io::Result<File> {
+    /// `NotFound`, `AlreadyExists` (for [`OpenMode::CreateNew`] and [`OpenMode::CreatePrivate`]), and any other error of the system.
+    pub fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
         match &self.0 {
             DiskKind::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileKind::Real(file))),
             DiskKind::Sim(disk) => disk.open(path, how).map(|file| File::new(FileKind::Sim(file))),
@@ -79,7 +79,7 @@ impl Disk {
     pub(crate) fn open_direct(&self, path: &Path) -> io::Result<File> {
         match &self.0 {
             DiskKind::Real => os_filesystem::open_direct(path).map(|file| File::new(FileKind::Real(file))),
-            DiskKind::Sim(disk) => disk.open(path, Open::Read).map(|file| File::new(FileKind::Sim(file))),
+            DiskKind::Sim(disk) => disk.open(path, OpenMode::Read).map(|file| File::new(FileKind::Sim(file))),
         }
     }
 
@@ -216,7 +216,7 @@ impl Disk {
 
     /// Returns the whole content of a file.
     pub fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let file = self.open(path, Open::Read)?;
+        let file = self.open(path, OpenMode::Read)?;
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::FileTooLarge)?;
         let mut bytes = vec![0; len];
         file.read_exact_at(&mut bytes, 0)?;
@@ -244,12 +244,12 @@ impl Disk {
         if self.exists(&temporary)? {
             self.remove_file(&temporary)?;
         }
-        let file = self.open(&temporary, Open::CreatePrivate)?;
+        let file = self.open(&temporary, OpenMode::CreatePrivate)?;
         self.fill_and_rename(&file, path, &temporary, bytes)
     }
 
     fn replace(&self, path: &Path, temporary: &Path, bytes: &[u8]) -> io::Result<()> {
-        let file = self.open(temporary, Open::Create)?;
+        let file = self.open(temporary, OpenMode::Create)?;
         // An earlier attempt may have left a longer file.
         file.set_len(0)?;
         self.fill_and_rename(&file, path, temporary, bytes)
@@ -271,7 +271,7 @@ pub struct Filesystem(FilesystemKind);
 
 #[derive(Debug)]
 enum FilesystemKind {
-    Real(os_filesystem::Dir),
+    Real(os_filesystem::OpenDir),
     Sim(SimDisk, PathBuf),
 }
 

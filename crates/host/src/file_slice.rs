@@ -34,12 +34,12 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::{Disk, Open, SimDisk};
+    use crate::{Disk, OpenMode, SimDisk};
 
     #[test]
     fn a_slice_is_appended_as_a_whole_or_not_at_all() {
         let disk = Disk::sim(SimDisk::new());
-        let file = Arc::new(disk.open(Path::new("/f"), Open::CreateNew).unwrap());
+        let file = Arc::new(disk.open(Path::new("/f"), OpenMode::CreateNew).unwrap());
         file.write_all_at(b"0123456789", 0).unwrap();
         let mut out = b"head ".to_vec();
         FileSlice { file: file.clone(), position: 3, len: 4 }.read_into(&mut out).unwrap();

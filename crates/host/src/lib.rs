@@ -1,12 +1,14 @@
 //! Access to files, clocks, random numbers and blocking threads. Each has a simulated version.
 //!
 //! ```text
-//! Disk --- one branch per call ---> real (std::fs, rustix)
+//! Disk --- one branch per call ---> os_filesystem (std::fs, rustix)
 //!                              \--> sim::SimDisk (memory, with a page cache that a power failure loses)
 //! ```
 //!
 //! All other crates use files only through [`Disk`] and [`File`], read the time from [`Clock`], take random numbers from [`Rng`],
 //! and run blocking work on a [`Pool`]. So a whole node can run on simulated ones.
+//!
+//! The folder `sim/` has the simulated disk, and `system/` reads what the system reports about itself and this process.
 //!
 //! This crate never retries a failed write or sync, and it has no `async`.
 
@@ -25,11 +27,12 @@ pub mod sim;
 pub mod system;
 mod thread_pool;
 
+pub use self::OpenMode as Open;
 pub use clock::{Clock, SimClock};
 pub use direct_io::DirectFile;
 pub use disk::{CacheMisses, DirLock, Disk, File, Filesystem};
 pub use file_slice::FileSlice;
-pub use filesystem_types::{DirEntry, Open};
+pub use filesystem_types::{DirEntry, OpenMode};
 pub use malloc_trim::release_unused_memory;
 pub use open_files_limit::raise_open_files_limit;
 pub use path::absolute;

@@ -1,5 +1,5 @@
 //! Access to the files of the operating system. No other module uses `std::fs` to store data.
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "this module is the door to the filesystem")]
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "only this module stores files")]
 
 use std::fs;
 use std::io::{self, IoSlice};
@@ -11,11 +11,11 @@ use std::sync::OnceLock;
 use rustix::fs::{AtFlags, FallocateFlags, FlockOperation, StatxFlags};
 use rustix::io::Errno;
 
-use crate::filesystem_types::{DirEntry, Open, mix};
+use crate::filesystem_types::{DirEntry, OpenMode, mix};
 
 /// The users who can open new files and directories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Readers {
+pub(crate) enum FilePermissions {
     ByUmask,
     Owner,
 }
@@ -77,10 +77,10 @@ impl AsFd for File {
 /// A file locked with `flock`, and with `fcntl`, whose locks Java takes. The locks end when the descriptor is closed.
 #[derive(Debug)]
 #[expect(dead_code, reason = "the descriptor is only held")]
-pub(crate) struct Lock(fs::File);
+pub(crate) struct LockedFile(fs::File);
 
-pub(crate) fn lock(path: &Path) -> io::Result<Lock> {
-    let File(file) = open(path, Open::Create, Readers::ByUmask)?;
+pub(crate) fn lock(path: &Path) -> io::Result<LockedFile> {
+    let File(file) = open(path, OpenMode::Create, FilePermissions::ByUmask)?;
     // Other errors are no obstacle: some filesystems have no such locks.
     // Kafka locks with `fcntl`. Such a lock doesn't exclude this process itself, which `flock` does.
     let javas = rustix::fs::fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive);
@@ -93,14 +93,14 @@ pub(crate) fn lock(path: &Path) -> io::Result<Lock> {
         let _ = rustix::fs::fcntl_lock(&file, FlockOperation::Unlock);
         lock()?;
     }
-    Ok(Lock(file))
+    Ok(LockedFile(file))
 }
 
-pub(crate) fn open(path: &Path, how: Open, readers: Readers) -> io::Result<File> {
+pub(crate) fn open(path: &Path, how: OpenMode, readers: FilePermissions) -> io::Result<File> {
     let mut options = fs::OpenOptions::new();
-    options.read(true).write(how != Open::Read);
-    options.create_new(matches!(how, Open::CreateNew | Open::CreatePrivate)).create(how == Open::Create);
-    if how == Open::CreatePrivate || readers == Readers::Owner {
+    options.read(true).write(how != OpenMode::Read);
+    options.create_new(matches!(how, OpenMode::CreateNew | OpenMode::CreatePrivate)).create(how == OpenMode::Create);
+    if how == OpenMode::CreatePrivate || readers == FilePermissions::Owner {
         options.mode(0o600);
     }
     options.open(path).map(File)
@@ -111,8 +111,8 @@ pub(crate) fn open_direct(path: &Path) -> io::Result<File> {
     fs::OpenOptions::new().read(true).custom_flags(libc::O_DIRECT).open(path).map(File)
 }
 
-pub(crate) fn create_dir_all(path: &Path, readers: Readers) -> io::Result<()> {
-    let mode = if readers == Readers::Owner { 0o700 } else { 0o777 };
+pub(crate) fn create_dir_all(path: &Path, readers: FilePermissions) -> io::Result<()> {
+    let mode = if readers == FilePermissions::Owner { 0o700 } else { 0o777 };
     fs::DirBuilder::new().recursive(true).mode(mode).create(path)
 }
 
@@ -167,15 +167,15 @@ pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
 
 /// An open directory, through which the filesystem is synced.
 #[derive(Debug)]
-pub(crate) struct Dir(fs::File);
+pub(crate) struct OpenDir(fs::File);
 
-pub(crate) fn open_dir(path: &Path) -> io::Result<Dir> {
-    fs::OpenOptions::new().read(true).custom_flags(libc::O_DIRECTORY).open(path).map(Dir)
+pub(crate) fn open_dir(path: &Path) -> io::Result<OpenDir> {
+    fs::OpenOptions::new().read(true).custom_flags(libc::O_DIRECTORY).open(path).map(OpenDir)
 }
 
 /// Makes everything durable that was written to the filesystem of `dir`. `dir` must be opened before the writes: for each open
 /// file the kernel remembers which write-back errors it has reported.
-pub(crate) fn sync_filesystem(Dir(dir): &Dir) -> io::Result<()> {
+pub(crate) fn sync_filesystem(OpenDir(dir): &OpenDir) -> io::Result<()> {
     Ok(rustix::io::retry_on_intr(|| rustix::fs::syncfs(dir))?)
 }
 

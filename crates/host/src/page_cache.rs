@@ -13,8 +13,8 @@ use rustix::io::{Errno, ReadWriteFlags};
 #[allow(unsafe_code)]
 pub(crate) fn cached_bytes(file: BorrowedFd<'_>, position: u64, len: u64) -> Option<u64> {
     // A length of 0 would mean everything up to the end of the file.
-    let range = Range { position, len: len.max(1) };
-    let mut pages = Pages::default();
+    let range = CachestatRange { position, len: len.max(1) };
+    let mut pages = CachestatPages::default();
     // SAFETY: both structures have the kernel's layout and live until the call returns.
     let result = unsafe { libc::syscall(SYS_CACHESTAT, file.as_raw_fd(), &raw const range, &raw mut pages, 0) };
     let page = rustix::param::page_size() as u64;
@@ -41,7 +41,7 @@ const SYS_CACHESTAT: libc::c_long = 451;
 
 /// The range of a file that `cachestat` looks at: the kernel's `struct cachestat_range`.
 #[repr(C)]
-struct Range {
+struct CachestatRange {
     position: u64,
     len: u64,
 }
@@ -49,7 +49,7 @@ struct Range {
 /// The numbers of pages that `cachestat` counts in a range of a file: the kernel's `struct cachestat`.
 #[repr(C)]
 #[derive(Default)]
-struct Pages {
+struct CachestatPages {
     cached: u64,
     dirty: u64,
     writeback: u64,
@@ -83,7 +83,7 @@ pub(crate) fn read_cached(file: BorrowedFd<'_>, mut buffer: &mut [u8], mut posit
 mod tests {
     use std::path::Path;
 
-    use crate::{Disk, File, Open};
+    use crate::{Disk, File, OpenMode};
 
     const LEN: usize = 1 << 20;
 
@@ -92,7 +92,7 @@ mod tests {
     fn cold(dir: &Path) -> Option<File> {
         let path = dir.join("file");
         Disk::real().write_atomic(&path, &vec![7; LEN]).unwrap();
-        let file = Disk::real().open(&path, Open::Read).unwrap();
+        let file = Disk::real().open(&path, OpenMode::Read).unwrap();
         file.fd()?;
         file.forget_cached(0, LEN as u64);
         (!file.is_cached(0, LEN as u64)).then_some(file)

@@ -6,11 +6,11 @@
 //!
 //! ```
 //! # use ottla_host as host;
-//! # use host::{Disk, Open, SimDisk, sim::Subset};
+//! # use host::{Disk, OpenMode, SimDisk, sim::SurvivingChanges};
 //! # use std::path::Path;
 //! let sim = SimDisk::new();
 //! let disk = Disk::sim(sim.clone());
-//! disk.open(Path::new("/f"), Open::CreateNew)?.write_all_at(b"abc", 0)?;
+//! disk.open(Path::new("/f"), OpenMode::CreateNew)?.write_all_at(b"abc", 0)?;
 //! for crashed in sim.crash_points() {
 //!     for subset in crashed.subsets(4) {
 //!         let _recovered = Disk::sim(crashed.power_failure(subset));
@@ -30,7 +30,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustix::io::Errno;
 
-use crate::filesystem_types::{DirEntry, Open, mix};
+use crate::filesystem_types::{DirEntry, OpenMode, mix};
 
 mod directory_tree;
 mod fault_injection;
@@ -38,13 +38,15 @@ mod operations;
 mod page_cache;
 mod surviving_changes;
 
-pub use fault_injection::{Failure, Fault, OpKind};
+pub use self::InjectedFailure as Failure;
+pub use self::SurvivingChanges as Subset;
+pub use fault_injection::{Fault, InjectedFailure, OpKind};
 pub use page_cache::CrashModel;
-pub use surviving_changes::Subset;
+pub use surviving_changes::SurvivingChanges;
 
-use fault_injection::Faults;
-use operations::{Change, Entry, Inode, NameInDir, Op};
-use page_cache::Cache;
+use fault_injection::PlannedFaults;
+use operations::{DiskOperation, FilesystemChange, Inode, InodeRef, NameInDir};
+use page_cache::PageCache;
 
 /// A simulated filesystem for [`crate::Disk::sim`]. Clones use the same one.
 #[derive(Clone, Debug)]
@@ -52,11 +54,11 @@ pub struct SimDisk(Arc<Mutex<SimState>>);
 
 #[derive(Debug)]
 struct SimState {
-    cache: Cache,
+    cache: PageCache,
     /// The state of the disk before the first recorded operation.
-    base: Cache,
-    history: Vec<Op>,
-    faults: Faults,
+    base: PageCache,
+    history: Vec<DiskOperation>,
+    faults: PlannedFaults,
     locked: BTreeSet<Inode>,
     /// The limit of the disk space for the contents of all files that have a name, in bytes.
     capacity_bytes: u64,
@@ -78,12 +80,12 @@ impl SimDisk {
 
     /// Returns an empty simulated disk that gives the guarantees of `model` after a power failure.
     pub fn with_crash_model(model: CrashModel) -> SimDisk {
-        SimDisk::from_cache(Cache::new(model))
+        SimDisk::from_cache(PageCache::new(model))
     }
 
-    fn from_cache(cache: Cache) -> SimDisk {
+    fn from_cache(cache: PageCache) -> SimDisk {
         let base = cache.clone();
-        let (history, faults, locked) = (Vec::new(), Faults::default(), BTreeSet::new());
+        let (history, faults, locked) = (Vec::new(), PlannedFaults::default(), BTreeSet::new());
         let state = SimState {
             cache,
             base,
@@ -137,19 +139,19 @@ impl SimDisk {
         SimDisk::from_cache(self.state().cache.clone())
     }
 
-    /// Returns the number of changes that no sync has covered yet. [`Subset`] numbers them from 0, the oldest first.
+    /// Returns the number of changes that no sync has covered yet. [`SurvivingChanges`] numbers them from 0, the oldest first.
     pub fn pending_count(&self) -> usize {
         self.state().cache.pending().len()
     }
 
     /// Returns the subsets of pending changes that are worth testing in a power failure: none, all, each change alone, all but
     /// each change, and `random` random ones with torn writes.
-    pub fn subsets(&self, random: u64) -> impl Iterator<Item = Subset> + use<> {
-        Subset::menu(self.pending_count(), random)
+    pub fn subsets(&self, random: u64) -> impl Iterator<Item = SurvivingChanges> + use<> {
+        SurvivingChanges::menu(self.pending_count(), random)
     }
 
     /// Returns the disk after a power failure that `subset` of the pending changes survived.
-    pub fn power_failure(&self, subset: Subset) -> SimDisk {
+    pub fn power_failure(&self, subset: SurvivingChanges) -> SimDisk {
         SimDisk::from_cache(self.state().cache.power_failure(subset))
     }
 
@@ -177,22 +179,22 @@ impl SimDisk {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn file(&self, inode: Inode, how: Open) -> SimFile {
-        SimFile { disk: self.clone(), inode, writable: how != Open::Read }
+    fn file(&self, inode: Inode, how: OpenMode) -> SimFile {
+        SimFile { disk: self.clone(), inode, writable: how != OpenMode::Read }
     }
 }
 
 /// The operations that [`crate::Disk`] offers, on the simulated disk.
 impl SimDisk {
-    pub(crate) fn open(&self, path: &Path, how: Open) -> io::Result<SimFile> {
+    pub(crate) fn open(&self, path: &Path, how: OpenMode) -> io::Result<SimFile> {
         let mut state = self.state();
         state.faults.check(OpKind::Open)?;
         let place = state.cache.visible().locate(path)?;
         match state.cache.visible().entry(&place) {
-            Some(_) if matches!(how, Open::CreateNew | Open::CreatePrivate) => Err(Errno::EXIST.into()),
+            Some(_) if matches!(how, OpenMode::CreateNew | OpenMode::CreatePrivate) => Err(Errno::EXIST.into()),
             Some(entry) if entry.is_dir => Err(Errno::ISDIR.into()),
             Some(entry) => Ok(self.file(entry.inode, how)),
-            None if matches!(how, Open::Read | Open::ReadWrite) => Err(Errno::NOENT.into()),
+            None if matches!(how, OpenMode::Read | OpenMode::ReadWrite) => Err(Errno::NOENT.into()),
             None => {
                 state.check_room_for(1)?;
                 Ok(self.file(state.link(place, false), how))
@@ -238,7 +240,7 @@ impl SimDisk {
         let mut state = self.state();
         state.faults.check(OpKind::Rename)?;
         if let Some(change) = state.cache.visible().check_rename(from, to)? {
-            state.perform(Op::Change(change));
+            state.perform(DiskOperation::Change(change));
         }
         Ok(())
     }
@@ -251,7 +253,7 @@ impl SimDisk {
             None => Err(Errno::NOENT.into()),
             Some(entry) if entry.is_dir => Err(Errno::ISDIR.into()),
             Some(entry) => {
-                state.perform(Op::Change(Change::Unlink { place, inode: entry.inode }));
+                state.perform(DiskOperation::Change(FilesystemChange::Unlink { place, inode: entry.inode }));
                 Ok(())
             }
         }
@@ -266,7 +268,7 @@ impl SimDisk {
         names.push((state.cache.visible().locate(path)?, dir));
         for (place, inode) in names {
             state.faults.check(OpKind::Remove)?;
-            state.perform(Op::Change(Change::Unlink { place, inode }));
+            state.perform(DiskOperation::Change(FilesystemChange::Unlink { place, inode }));
         }
         Ok(())
     }
@@ -281,7 +283,7 @@ impl SimDisk {
         let mut state = self.state();
         state.cache.visible().lookup_dir(path)?;
         let verdict = state.faults.check(OpKind::SyncFilesystem);
-        state.perform(if verdict.is_ok() { Op::SyncAll } else { Op::FailedSyncAll });
+        state.perform(if verdict.is_ok() { DiskOperation::SyncAll } else { DiskOperation::FailedSyncAll });
         verdict
     }
 
@@ -325,7 +327,7 @@ impl SimDisk {
 
     /// Locks the file at `path` until the returned value is dropped. Creates the file if it is missing.
     pub(crate) fn lock(&self, path: &Path) -> io::Result<SimLock> {
-        let inode = self.open(path, Open::Create)?.inode;
+        let inode = self.open(path, OpenMode::Create)?.inode;
         if !self.state().locked.insert(inode) {
             return Err(Errno::WOULDBLOCK.into());
         }
@@ -340,14 +342,14 @@ const CAPACITY_BYTES: u64 = 1 << 40;
 const FILE_BYTES_MAX: u64 = 1 << 32;
 
 impl SimState {
-    fn perform(&mut self, op: Op) {
+    fn perform(&mut self, op: DiskOperation) {
         self.cache.apply(&op);
         self.history.push(op);
     }
 
     fn link(&mut self, place: NameInDir, is_dir: bool) -> Inode {
         let inode = self.cache.next_inode();
-        self.perform(Op::Change(Change::Link { place, entry: Entry { inode, is_dir } }));
+        self.perform(DiskOperation::Change(FilesystemChange::Link { place, entry: InodeRef { inode, is_dir } }));
         inode
     }
 
@@ -386,7 +388,7 @@ impl SimState {
     fn sync(&mut self, inode: Inode, kind: OpKind) -> io::Result<()> {
         let verdict = self.faults.check(kind);
         // A failed sync is recorded, too, because it changes what a power failure leaves.
-        self.perform(if verdict.is_ok() { Op::Sync(inode) } else { Op::FailedSync(inode) });
+        self.perform(if verdict.is_ok() { DiskOperation::Sync(inode) } else { DiskOperation::FailedSync(inode) });
         verdict
     }
 }
@@ -410,7 +412,11 @@ impl SimFile {
         }
         let written = bytes.len();
         if written > 0 {
-            state.perform(Op::Change(Change::Write { inode: self.inode, position, bytes: bytes.into() }));
+            state.perform(DiskOperation::Change(FilesystemChange::Write {
+                inode: self.inode,
+                position,
+                bytes: bytes.into(),
+            }));
         }
         Ok(written)
     }
@@ -438,7 +444,7 @@ impl SimFile {
         }
         // As on Linux, truncating a file frees the space that is reserved behind its end.
         state.reserved.remove(&self.inode);
-        state.perform(Op::Change(Change::SetLen { inode: self.inode, len }));
+        state.perform(DiskOperation::Change(FilesystemChange::SetLen { inode: self.inode, len }));
         Ok(())
     }
 

@@ -1,5 +1,5 @@
 //! Information about the system and this process: `/proc`, mounts and disk space. Nothing here changes anything.
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "this module is a door to the system's files")]
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "this module reads the files of the system")]
 
 mod sockets;
 
@@ -11,6 +11,8 @@ use std::path::{Path, PathBuf};
 use rustix::fs::Access;
 use rustix::process::{Resource, getrlimit};
 
+pub use self::DiskSpace as Space;
+pub use self::ProcessUsage as Process;
 pub use sockets::{PortOwner, listener_on};
 
 /// The largest number of bytes that are read from a file in `/proc`.
@@ -25,7 +27,7 @@ pub fn read_text(path: &str) -> io::Result<String> {
 
 /// The resources that this process has used.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Process {
+pub struct ProcessUsage {
     /// The CPU time that the process has used, in seconds, user and system together.
     pub cpu_seconds: f64,
     /// The memory of the process that is in RAM, in bytes.
@@ -43,7 +45,7 @@ pub struct Process {
 }
 
 /// Returns the resources that this process has used. A value that can't be read is 0.
-pub fn process() -> Process {
+pub fn process() -> ProcessUsage {
     let stat = read_text("/proc/self/stat").unwrap_or_default();
     // The name of the process may contain spaces. It ends at the last bracket.
     let fields: Vec<u64> = stat
@@ -55,7 +57,7 @@ pub fn process() -> Process {
     let ticks = rustix::param::clock_ticks_per_second().max(1) as f64;
     let boot = read_text("/proc/stat").unwrap_or_default();
     let boot = boot.lines().find_map(|line| line.strip_prefix("btime ")?.parse::<f64>().ok()).unwrap_or(0.0);
-    Process {
+    ProcessUsage {
         cpu_seconds: (field(14) + field(15)) as f64 / ticks,
         resident_bytes: field(24) * rustix::param::page_size() as u64,
         virtual_bytes: field(23),
@@ -85,7 +87,7 @@ pub fn process_io() -> Vec<(String, u64)> {
 
 /// The total and the free space on a filesystem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Space {
+pub struct DiskSpace {
     /// The size of the filesystem in bytes.
     pub bytes: u64,
     /// The number of bytes that this process may still write to the filesystem.
@@ -97,9 +99,9 @@ pub struct Space {
 }
 
 /// Returns the total and the free space on the filesystem of `path`.
-pub fn space(path: &Path) -> io::Result<Space> {
+pub fn space(path: &Path) -> io::Result<DiskSpace> {
     let stat = rustix::io::retry_on_intr(|| rustix::fs::statvfs(path))?;
-    Ok(Space {
+    Ok(DiskSpace {
         bytes: stat.f_blocks.saturating_mul(stat.f_frsize),
         available_bytes: stat.f_bavail.saturating_mul(stat.f_frsize),
         inodes: stat.f_files,

@@ -14,7 +14,7 @@ pub struct Pool(PoolKind);
 enum PoolKind {
     /// The usual version of a pool, which runs tasks on its own threads. [`Pool::stop`] waits for them.
     Threads {
-        shared: Arc<Shared>,
+        shared: Arc<SharedQueue>,
         threads: Mutex<Vec<JoinHandle<()>>>,
     },
     Inline,
@@ -33,7 +33,7 @@ impl Pool {
     /// The system can't start a thread.
     pub fn new(name: &str, threads: usize) -> io::Result<Pool> {
         assert!(threads > 0, "a pool needs a thread");
-        let (shared, count) = (Arc::new(Shared::default()), threads);
+        let (shared, count) = (Arc::new(SharedQueue::default()), threads);
         // The pool exists before its threads, so that dropping it stops them if a later one can't start.
         let mut pool = Pool(PoolKind::Threads { shared: shared.clone(), threads: Mutex::default() });
         for index in 0..count {
@@ -95,8 +95,8 @@ impl Drop for Pool {
 }
 
 #[derive(Default)]
-struct Shared {
-    queue: Mutex<Queue>,
+struct SharedQueue {
+    queue: Mutex<TaskQueue>,
     /// Wakes the pool's threads when a task is queued or the pool stops.
     filled: Condvar,
     /// Wakes callers that wait for room in the full queue when a thread takes a task or the pool stops.
@@ -104,14 +104,14 @@ struct Shared {
 }
 
 #[derive(Default)]
-struct Queue {
+struct TaskQueue {
     tasks: VecDeque<Task>,
     closed: bool,
 }
 
-impl Shared {
+impl SharedQueue {
     fn push(&self, task: Task) {
-        let full = |queue: &mut Queue| queue.tasks.len() >= Pool::QUEUED_MAX && !queue.closed;
+        let full = |queue: &mut TaskQueue| queue.tasks.len() >= Pool::QUEUED_MAX && !queue.closed;
         let mut queue = self.taken.wait_while(self.lock(), full).unwrap_or_else(PoisonError::into_inner);
         if queue.closed {
             // The task is dropped after the lock, because dropping what it holds may use the pool.
@@ -148,19 +148,19 @@ impl Shared {
     /// Waits for the next task and removes it from the queue. Returns `None` once the pool has stopped and the queue is empty.
     fn pop(&self) -> Option<Task> {
         // A stopped pool still runs its queued tasks, so only an empty queue ends a thread.
-        let idle = |queue: &mut Queue| queue.tasks.is_empty() && !queue.closed;
+        let idle = |queue: &mut TaskQueue| queue.tasks.is_empty() && !queue.closed;
         let mut queue = self.filled.wait_while(self.lock(), idle).unwrap_or_else(PoisonError::into_inner);
         self.taken.notify_one();
         queue.tasks.pop_front()
     }
 
     /// Locks the queue, even a poisoned one: no task runs under the lock, so the queue is always intact.
-    fn lock(&self) -> MutexGuard<'_, Queue> {
+    fn lock(&self) -> MutexGuard<'_, TaskQueue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl std::fmt::Debug for Shared {
+impl std::fmt::Debug for SharedQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Shared").finish_non_exhaustive()
     }

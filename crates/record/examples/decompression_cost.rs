@@ -4,14 +4,14 @@
 #![expect(clippy::print_stdout, reason = "a program that prints its figures")]
 
 use ottla_record as record;
-use record::{BatchBuilder, Compression, Rules, Timestamp};
+use record::{BatchBuilder, Compression, ProduceRules, Timestamp};
 
 /// The total uncompressed size in bytes of the batches that one measurement checks, except for batches of a single record.
 const BYTES: usize = 1 << 30;
 
 fn main() -> std::io::Result<()> {
-    let known = Rules::lenient(Timestamp(0));
-    let unknown = Rules { headers_are_right: false, ..known.clone() };
+    let known = ProduceRules::lenient(Timestamp(0));
+    let unknown = ProduceRules { headers_are_right: false, ..known.clone() };
     println!("CPU seconds for an uncompressed GB, and microseconds for a batch:");
     println!("records      codec   ratio   checked        checked and read");
     for (records, value_len) in [(1_000, 100), (100, 1_000), (1, 100)] {
@@ -51,12 +51,12 @@ fn batch(codec: Compression, records: usize, value_len: usize) -> (Vec<u8>, usiz
 }
 
 /// Returns the CPU time in seconds for checking `batch` `times` times, as a broker does for a topic with `rules`.
-fn cost(batch: &[u8], rules: &Rules, times: usize) -> std::io::Result<f64> {
+fn cost(batch: &[u8], rules: &ProduceRules, times: usize) -> std::io::Result<f64> {
     let before = cpu_seconds()?;
     for _ in 0..times {
         let mut checked = record::validate(batch, rules).expect("a good batch");
         if rules.must_open(checked.header()) {
-            record::open(&mut checked, rules, &mut { usize::MAX >> 1 }).expect("a good batch");
+            record::decompress_and_check(&mut checked, rules, &mut { usize::MAX >> 1 }).expect("a good batch");
         }
         std::hint::black_box(&checked);
     }

@@ -4,7 +4,7 @@
 #![expect(clippy::print_stdout, reason = "a program that prints its figures")]
 
 use ottla_record as record;
-use record::{BatchBuilder, Compression, Header, Rules, Timestamp};
+use record::{BatchBuilder, Compression, Header, ProduceRules, Timestamp};
 
 /// The number of records that are checked for each measurement.
 const RECORDS: usize = 20_000_000;
@@ -32,7 +32,7 @@ const KINDS: [Records; 5] = [
 fn main() -> std::io::Result<()> {
     println!("CPU nanoseconds for a record:");
     println!("records                        checksum   all checks");
-    let rules = Rules::lenient(Timestamp(0));
+    let rules = ProduceRules::lenient(Timestamp(0));
     for count in [1_000, 150] {
         for kind in &KINDS {
             let batch = kind.batch(count);

@@ -1,4 +1,7 @@
 //! A record batch as a view of borrowed bytes.
+//!
+//! The modules below have the format: the header, the records with their varints, and transaction markers. `builder` writes new
+//! batches, and `remove_records` rewrites stored ones for a compaction.
 
 pub(crate) mod builder;
 pub(crate) mod header;
@@ -8,7 +11,7 @@ pub(crate) mod remove_records;
 pub(crate) mod transaction_marker;
 pub(crate) mod varint;
 
-use crate::codec::Limits;
+use crate::codec::DecompressionLimits;
 use crate::crc::crc32c;
 use header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC};
 use records::{RecordError, Records};
@@ -65,11 +68,15 @@ impl<'a> Batch<'a> {
     /// whose old contents are lost, and may not exceed `limits`. Others are borrowed from the batch.
     ///
     /// Check [`Batch::crc_ok`] first: a damaged batch can still contain well-formed records.
-    pub fn records<'s>(&self, limits: &Limits, scratch: &'s mut Vec<u8>) -> Result<Records<'s>, RecordError>
+    pub fn records<'s>(
+        &self,
+        limits: &DecompressionLimits,
+        scratch: &'s mut Vec<u8>,
+    ) -> Result<Records<'s>, RecordError>
     where
         'a: 's,
     {
-        Records::open(&self.header, self.body(), limits, scratch)
+        Records::decompress(&self.header, self.body(), limits, scratch)
     }
 
     pub(crate) fn computed_crc(&self) -> u32 {

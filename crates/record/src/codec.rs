@@ -11,11 +11,11 @@ mod zstd;
 
 pub use compression::Compression;
 pub use error::CodecError;
-pub(crate) use stream::Stream;
+pub(crate) use stream::Decompressor;
 
 /// The limits of one decompression, against input that decompresses to far more than expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct DecompressionLimits {
     /// The largest size of the decompressed data, in bytes.
     pub max_decompressed_bytes: usize,
     /// The largest ratio of decompressed to compressed bytes. Up to `ratio_free_bytes` of decompressed data may exceed it.
@@ -24,14 +24,20 @@ pub struct Limits {
     pub ratio_free_bytes: usize,
 }
 
-impl Default for Limits {
+impl Default for DecompressionLimits {
     /// Returns the default limits: 128 MiB of decompressed data, and above 1 MiB no more than 1,000 times the compressed size.
-    fn default() -> Limits {
-        Limits { max_decompressed_bytes: 128 << 20, max_ratio: 1_000, ratio_free_bytes: 1 << 20 }
+    fn default() -> DecompressionLimits {
+        DecompressionLimits { max_decompressed_bytes: 128 << 20, max_ratio: 1_000, ratio_free_bytes: 1 << 20 }
     }
 }
 
-impl Limits {
+impl DecompressionLimits {
+    /// Returns the limits for batches from a log: the default size, with any ratio. A broker stores batches that shrink by
+    /// any ratio, and the size alone bounds the memory.
+    pub fn any_ratio() -> DecompressionLimits {
+        DecompressionLimits { max_ratio: usize::MAX, ..DecompressionLimits::default() }
+    }
+
     /// Returns the largest size in bytes that `compressed_len` bytes may decompress to.
     fn allowed(&self, compressed_len: usize) -> usize {
         let by_ratio = compressed_len.saturating_mul(self.max_ratio).max(self.ratio_free_bytes);
@@ -42,7 +48,12 @@ impl Limits {
 /// Replaces the contents of `out` by the decompressed `input`. After an error the contents of `out` are unspecified.
 ///
 /// The memory for `out` grows with the decompressed data and stays within `limits`, whatever size `input` claims.
-pub fn decompress(codec: Compression, input: &[u8], limits: &Limits, out: &mut Vec<u8>) -> Result<(), CodecError> {
+pub fn decompress(
+    codec: Compression,
+    input: &[u8],
+    limits: &DecompressionLimits,
+    out: &mut Vec<u8>,
+) -> Result<(), CodecError> {
     out.clear();
     let allowed = limits.allowed(input.len());
     match codec {
@@ -62,12 +73,12 @@ pub fn decompress(codec: Compression, input: &[u8], limits: &Limits, out: &mut V
 
 /// Compresses `input` at the default level of the codec, and appends the result to `out`.
 pub fn compress(codec: Compression, input: &[u8], out: &mut Vec<u8>) {
-    Encoding::of(codec).compress(input, out);
+    CompressionSetting::of(codec).compress(input, out);
 }
 
 /// The codec and the compression level with which a topic's batches are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Encoding {
+pub struct CompressionSetting {
     /// The codec that compresses the batches.
     pub compression: Compression,
     /// The compression level: 1 to 9 for gzip, -131072 to 22 for zstd (KIP-780); `None` for the default of the codec. Snappy has
@@ -75,10 +86,10 @@ pub struct Encoding {
     pub level: Option<i32>,
 }
 
-impl Encoding {
+impl CompressionSetting {
     /// Returns `compression` with the default level of the codec.
-    pub fn of(compression: Compression) -> Encoding {
-        Encoding { compression, level: None }
+    pub fn of(compression: Compression) -> CompressionSetting {
+        CompressionSetting { compression, level: None }
     }
 
     /// Compresses `input` with this codec and level, and appends the result to `out`.

@@ -5,18 +5,27 @@
 //! [`FinishedBatches`] checks what a follower gets from its leader. The crate does no I/O, and a number in the input never decides
 //! how much memory it allocates.
 //!
+//! | module | holds |
+//! |---|---|
+//! | `batch/` | the format: header, records, transaction markers; building and rewriting batches |
+//! | `codec/` | gzip, Snappy, LZ4 and Zstandard, with limits for decompression |
+//! | `validation/` | the checks of a producer's batch, with decompression and recompression |
+//! | `replicated_batches` | the checks of the batches that a follower gets from its leader |
+//! | `ids`, `uuid`, `crc` | offsets, epochs and ids; topic ids; the checksum |
+//! | `planted` | bugs that the cluster simulator switches on, with the feature `planted` |
+//!
 //! ```
 //! # use ottla_record as record;
-//! use record::{BatchBuilder, Compression, Rules, Timestamp};
+//! use record::{BatchBuilder, Compression, ProduceRules, Timestamp};
 //!
 //! let mut builder = BatchBuilder::new(Compression::None);
 //! builder.append(Timestamp(1_000), Some(b"key"), Some(b"value"), &[]);
 //! let bytes = builder.build();
 //!
-//! let rules = Rules { max_message_bytes: 1 << 20, ..Rules::lenient(Timestamp(2_000)) };
+//! let rules = ProduceRules { max_message_bytes: 1 << 20, ..ProduceRules::lenient(Timestamp(2_000)) };
 //! let produced = record::validate(&bytes, &rules)?;
 //! assert_eq!(produced.header().record_count, 1);
-//! # Ok::<(), record::Invalid>(())
+//! # Ok::<(), record::InvalidBatch>(())
 //! ```
 
 mod batch;
@@ -30,20 +39,26 @@ mod test_batches;
 mod uuid;
 mod validation;
 
+pub use self::CompressionSetting as Encoding;
+pub use self::DecompressionLimits as Limits;
+pub use self::InvalidBatch as Invalid;
+pub use self::MalformedRecord as Malformed;
+pub use self::ProduceRules as Rules;
+pub use self::decompress_and_check as open;
 pub use batch::builder::BatchBuilder;
 pub use batch::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, STAMP_LEN, stamp};
-pub use batch::malformed_record::Malformed;
+pub use batch::malformed_record::MalformedRecord;
 pub use batch::records::{Header, Headers, Record, RecordError, Records};
 pub use batch::remove_records::{StoredRecords, emptied};
 pub use batch::transaction_marker::{TransactionMarker, TransactionResult};
 pub use batch::{Batch, BatchError, Batches, batches};
-pub use codec::{CodecError, Compression, Encoding, Limits, compress, decompress};
+pub use codec::{CodecError, Compression, CompressionSetting, DecompressionLimits, compress, decompress};
 pub use crc::crc32c;
 pub use ids::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp};
 pub use replicated_batches::{FinishedBatches, FinishedError};
 pub use uuid::{ParseUuidError, TopicId, Uuid};
-pub use validation::decompress::open;
-pub use validation::invalid_batch::{Invalid, InvalidKind};
-pub use validation::produce_rules::{Rules, TimestampType};
+pub use validation::decompress::decompress_and_check;
+pub use validation::invalid_batch::{InvalidBatch, InvalidKind};
+pub use validation::produce_rules::{ProduceRules, TimestampType};
 pub use validation::produced_batch::{ProducedBatch, validate};
 pub use validation::record_errors::{FaultBudget, MAX_FAULTS, RecordFault, record_faults};

@@ -1,4 +1,4 @@
-//! Finished batches: those that a leader has appended to its log and sends to its followers.
+//! Replicated batches: those that a leader has appended to its log and sends to its followers.
 //!
 //! A follower stores them byte for byte. So [`FinishedBatches::check`] finds everything that could harm its log: damage on the way,
 //! and offsets or leader epochs in the wrong order. It looks at no records, and thus takes control batches, compressed and

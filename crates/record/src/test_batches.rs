@@ -6,11 +6,11 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::crc::crc32c;
-use crate::validation::{decompress, produced_batch};
 use crate::{
-    BatchBuilder, BatchHeader, Compression, HEADER_LEN, Header, Invalid, ProducedBatch, ProducerEpoch, ProducerId,
-    Rules, Timestamp,
+    BatchBuilder, BatchHeader, Compression, HEADER_LEN, Header, InvalidBatch, ProduceRules, ProducedBatch,
+    ProducerEpoch, ProducerId, Timestamp,
 };
+use crate::{decompress_and_check, validate};
 
 pub(crate) type OwnedHeader = (Vec<u8>, Option<Vec<u8>>);
 
@@ -72,10 +72,10 @@ pub(crate) fn three_records(codec: Compression) -> Vec<u8> {
 }
 
 /// Checks `records` as a broker does: with [`produced_batch`], and with [`decompress`] if `rules` require it.
-pub(crate) fn validate_and_open<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a>, Invalid> {
+pub(crate) fn validate_fully<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedBatch<'a>, InvalidBatch> {
     let mut batch = validate(records, rules)?;
     if rules.must_open(batch.header()) {
-        open(&mut batch, rules, &mut { 1 << 30 })?;
+        decompress_and_check(&mut batch, rules, &mut { 1 << 30 })?;
     }
     Ok(batch)
 }

@@ -38,7 +38,7 @@ pub enum FetchError {
 
 /// The progress of a follower, for people and metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct FollowerProgress {
     /// The broker that has the follower.
     pub follower: BrokerId,
     /// The end of the follower's log; `None` if it has not fetched in this leader epoch.
@@ -52,7 +52,7 @@ pub struct Progress {
     pub is_in_sync: bool,
 }
 
-impl Progress {
+impl FollowerProgress {
     /// Returns the time since the follower had all records of the leader, whose log ends at `leader_end`; `None` if that is unknown. `now`
     /// is the time on the monotonic clock.
     pub fn time_behind(&self, leader_end: Offset, now: Duration) -> Option<Duration> {
@@ -213,8 +213,8 @@ impl Follower {
     }
 
     /// Returns the progress of the follower for people and metrics.
-    pub(crate) fn progress(&self, is_in_sync: bool) -> Progress {
-        Progress {
+    pub(crate) fn progress(&self, is_in_sync: bool) -> FollowerProgress {
+        FollowerProgress {
             follower: self.id,
             end: self.end.map(|end| end.offset),
             log_start: self.log_start,

@@ -4,7 +4,7 @@ use record::{BrokerId, LeaderEpoch};
 
 /// A change of a partition's in-sync set that the leader requests from the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Alteration {
+pub struct IsrAlteration {
     /// The leader epoch in which the leader requests the change.
     pub leader_epoch: LeaderEpoch,
     /// The partition epoch that the leader knows. The controller refuses the change if the partition has another one.
@@ -32,7 +32,7 @@ pub enum AlterationOutcome {
     Retry,
 }
 
-impl Alteration {
+impl IsrAlteration {
     /// Returns whether the requested set contains `replica`.
     pub(crate) fn contains(&self, replica: BrokerId) -> bool {
         self.isr.iter().any(|(member, _)| *member == replica)

@@ -6,12 +6,12 @@ use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
-use crate::follower::{FetchError, Follower, FollowerFetch, Progress};
-use crate::isr_alteration::{Alteration, AlterationOutcome};
+use crate::follower::{FetchError, Follower, FollowerFetch, FollowerProgress};
+use crate::isr_alteration::{AlterationOutcome, IsrAlteration};
 
 /// The state of a partition in the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Term {
+pub struct PartitionState {
     /// The leader epoch, which rises with each election.
     pub leader_epoch: LeaderEpoch,
     /// The partition epoch, which rises with each change of the partition.
@@ -28,12 +28,12 @@ pub struct Term {
 #[derive(Debug)]
 pub struct Leader {
     own: BrokerId,
-    term: Term,
+    term: PartitionState,
     /// The end of the log at the beginning of the leader epoch.
     epoch_start: Offset,
     high_watermark: LogPosition,
     followers: Vec<Follower>,
-    request: Option<Request>,
+    request: Option<PendingAlteration>,
     resignation: Resignation,
 }
 
@@ -50,15 +50,21 @@ enum Resignation {
 
 /// A requested change of the in-sync set whose result is not known yet.
 #[derive(Debug)]
-struct Request {
-    alteration: Alteration,
+struct PendingAlteration {
+    alteration: IsrAlteration,
     /// `false` if the request must be sent again.
     is_sent: bool,
 }
 
 impl Leader {
     /// Creates the state of the new leader on the broker `own`. Its log ends at `end`, and as a follower it knew `high_watermark`.
-    pub fn new(own: BrokerId, term: Term, end: LogPosition, high_watermark: LogPosition, now: Duration) -> Leader {
+    pub fn new(
+        own: BrokerId,
+        term: PartitionState,
+        end: LogPosition,
+        high_watermark: LogPosition,
+        now: Duration,
+    ) -> Leader {
         let followers = term.replicas.iter().filter(|id| **id != own);
         let followers = followers.map(|id| Follower::new(*id, term.isr.contains(id).then_some(now))).collect();
         let (epoch_start, resignation) = (end.offset, Resignation::Unneeded);
@@ -71,7 +77,7 @@ impl Leader {
     }
 
     /// Applies newer metadata of the same leader epoch. An older partition epoch changes nothing.
-    pub fn update(&mut self, term: Term, now: Duration) {
+    pub fn update(&mut self, term: PartitionState, now: Duration) {
         if term.leader_epoch != self.term.leader_epoch || term.partition_epoch < self.term.partition_epoch {
             return;
         }
@@ -154,7 +160,7 @@ impl Leader {
 
     /// Returns whether a follower is ready to become in sync, so that [`Leader::alteration`] should be called soon.
     pub fn wants_alteration(&self) -> bool {
-        self.request.is_none() && self.newcomer().is_some()
+        self.request.is_none() && self.isr_candidate().is_some()
     }
 
     /// Returns whether `follower` must fetch again before it may become in sync, even if it has all records. In a
@@ -193,7 +199,7 @@ impl Leader {
         may_join: &dyn Fn(BrokerId) -> Option<i64>,
         max_lag: Duration,
         now: Duration,
-    ) -> Option<Alteration> {
+    ) -> Option<IsrAlteration> {
         for follower in &mut self.followers {
             follower.judge(own_end, may_join(follower.id), max_lag, now);
         }
@@ -203,22 +209,22 @@ impl Leader {
             return (!is_sent).then(|| request.alteration.clone());
         }
         // Late followers leave before others join, because they hold back the high watermark.
-        let isr = self.successors(own_end).or_else(|| self.without_late()).or_else(|| self.with_newcomer(now))?;
+        let isr = self.successors(own_end).or_else(|| self.without_late()).or_else(|| self.with_isr_candidate(now))?;
         let epoch_of = |id| match self.followers.iter().find(|follower| follower.id == id) {
             Some(follower) => follower.broker_epoch,
             None => may_join(id).unwrap_or(-1),
         };
-        let alteration = Alteration {
+        let alteration = IsrAlteration {
             leader_epoch: self.term.leader_epoch,
             partition_epoch: self.term.partition_epoch,
             isr: isr.into_iter().map(|id| (id, epoch_of(id))).collect(),
         };
-        self.request = Some(Request { alteration: alteration.clone(), is_sent: true });
+        self.request = Some(PendingAlteration { alteration: alteration.clone(), is_sent: true });
         Some(alteration)
     }
 
     /// Applies the result of a request to change the in-sync set. The result of an older request changes nothing.
-    pub fn altered(&mut self, alteration: &Alteration, outcome: AlterationOutcome) {
+    pub fn altered(&mut self, alteration: &IsrAlteration, outcome: AlterationOutcome) {
         let Some(request) = self.request.as_mut().filter(|request| request.alteration == *alteration) else { return };
         match outcome {
             // The metadata may have overtaken the response, and an older set must not replace a newer one.
@@ -229,7 +235,7 @@ impl Leader {
                 if self.term.adding.iter().all(|id| isr.contains(id)) {
                     self.term.adding.clear();
                 }
-                self.term = Term { partition_epoch, isr, ..self.term.clone() };
+                self.term = PartitionState { partition_epoch, isr, ..self.term.clone() };
             }
             AlterationOutcome::NotApplied => {
                 if !alteration.contains(self.own) {
@@ -260,7 +266,7 @@ impl Leader {
     }
 
     /// Returns the progress of each follower.
-    pub fn followers(&self) -> impl Iterator<Item = Progress> {
+    pub fn followers(&self) -> impl Iterator<Item = FollowerProgress> {
         self.followers.iter().map(|follower| follower.progress(self.term.isr.contains(&follower.id)))
     }
 
@@ -295,8 +301,8 @@ impl Leader {
     }
 
     /// Returns the in-sync set with one more follower; `None` if no follower is ready.
-    fn with_newcomer(&mut self, now: Duration) -> Option<Vec<BrokerId>> {
-        let id = self.newcomer()?;
+    fn with_isr_candidate(&mut self, now: Duration) -> Option<Vec<BrokerId>> {
+        let id = self.isr_candidate()?;
         // The follower gets the full time to lag from now on, or it could be removed as soon as it has joined.
         self.followers.iter_mut().filter(|follower| follower.id == id).for_each(|follower| follower.joins(now));
         Some(self.term.isr.iter().copied().chain([id]).collect())
@@ -307,7 +313,7 @@ impl Leader {
     /// A follower needs all records below the high watermark, and below the start of the leader epoch: some of these may be
     /// committed although the new leader doesn't know that yet. The controller may refuse one follower again and again. The others
     /// then take turns with it.
-    fn newcomer(&self) -> Option<BrokerId> {
+    fn isr_candidate(&self) -> Option<BrokerId> {
         let needed = self.high_watermark.offset.max(self.epoch_start);
         let is_ready = |follower: &&Follower| {
             !self.term.isr.contains(&follower.id)

@@ -28,8 +28,11 @@ mod follower;
 mod isr_alteration;
 mod leader;
 
+pub use self::FollowerProgress as Progress;
+pub use self::IsrAlteration as Alteration;
+pub use self::PartitionState as Term;
 pub use compaction_gaps::{FreshCopy, has_gap};
 pub use divergence::{EpochEnd, Realignment, divergence, truncation};
-pub use follower::{FetchError, FollowerFetch, Progress};
-pub use isr_alteration::{Alteration, AlterationOutcome};
-pub use leader::{Leader, Term};
+pub use follower::{FetchError, FollowerFetch, FollowerProgress};
+pub use isr_alteration::{AlterationOutcome, IsrAlteration};
+pub use leader::{Leader, PartitionState};

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use host::{Clock, Disk};
 use ottla_storage as storage;
-use record::{BatchBuilder, Compression, LeaderEpoch, ProducerEpoch, ProducerId, Rules, Timestamp, Uuid};
+use record::{BatchBuilder, Compression, LeaderEpoch, ProduceRules, ProducerEpoch, ProducerId, Timestamp, Uuid};
 use storage::{LastStop, Log, LogConfig, LogDir, NewLog};
 
 type Outcome<T> = Result<T, Box<dyn std::error::Error>>;
@@ -103,7 +103,7 @@ impl Bench {
 
     fn report(&self, what: &str, start: std::time::Duration) {
         let seconds = (self.clock.monotonic() - start).as_secs_f64();
-        let status = Disk::real().open(Path::new("/proc/self/status"), host::Open::Read);
+        let status = Disk::real().open(Path::new("/proc/self/status"), host::OpenMode::Read);
         let mut text = vec![0; 4096];
         let read = status.and_then(|file| file.read_at(&mut text, 0)).unwrap_or(0);
         let text = String::from_utf8_lossy(&text[..read]).into_owned();
@@ -118,8 +118,8 @@ fn append(log: &mut Log, sequence: i32) -> Outcome<()> {
     builder.producer(ProducerId(7), ProducerEpoch(0), sequence);
     builder.append(Timestamp(1_000), None, Some(&[7; 100]), &[]);
     let bytes = builder.build();
-    let rules = Rules::lenient(Timestamp(1_000));
+    let rules = ProduceRules::lenient(Timestamp(1_000));
     let batch = record::validate(&bytes, &rules)?;
-    log.append(&[batch], LeaderEpoch(0), Timestamp(1_000), &mut storage::Outcomes::new())?;
+    log.append(&[batch], LeaderEpoch(0), Timestamp(1_000), &mut storage::AppendOutcomes::new())?;
     Ok(())
 }

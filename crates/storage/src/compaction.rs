@@ -16,6 +16,9 @@
 //! - No compacted segment replaces others before it is durable, and no record goes because of one that is not durable.
 //!
 //! Everything here runs without the lock on the log. Appends and readers don't wait for it ([`segment_swap`]).
+//!
+//! `dirty_part` decides what to compact, `key_map` holds the keys, and `record_filter` decides on each batch. `segment_reader` and
+//! `segment_writer` copy what stays, and `segment_swap` puts the new segment in the place of the old ones.
 
 mod dirty_part;
 mod error;
@@ -31,7 +34,7 @@ mod uncleanable_segment;
 use std::io;
 use std::sync::Arc;
 
-use host::Open;
+use host::OpenMode;
 use record::{Offset, StoredRecords, Timestamp, TransactionResult};
 
 use crate::config::LogConfig;
@@ -39,7 +42,7 @@ use crate::files::open_files::{LogFiles, ReadMode};
 use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
-use crate::producers::LastBatches;
+use crate::producers::LastProducerBatches;
 use crate::read_error::ScanError;
 use crate::reader::LogReader;
 use crate::reader::aborted_transactions;
@@ -47,15 +50,15 @@ use crate::segment::{ClosedSegment, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::AbortedTransaction;
 use key_map::{KeyMap, KeyMapLimits};
-use record_filter::{Filter, MappedKeys, Verdict};
-use segment_groups::Mergeable;
-use segment_reader::{RECORD_LIMITS, SegmentSource};
-use segment_writer::Output;
-use transactions::SeenTransactions;
+use record_filter::{BatchDecision, MappedKeys, RecordFilter};
+use segment_groups::SegmentSizes;
+use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
+use segment_writer::CleanedSegmentWriter;
+use transactions::TransactionTracker;
 
 pub use dirty_part::{CompactionRules, DirtyPart};
 pub use error::CompactionError;
-pub use segment_reader::Pace;
+pub use segment_reader::IoThrottle;
 pub use uncleanable_segment::Obstacle;
 
 /// The memory of one thread that compacts logs.
@@ -75,7 +78,7 @@ pub struct Compaction {
     pub(crate) reader: LogReader,
     pub(crate) dir: Arc<LogDir>,
     pub(crate) config: Arc<LogConfig>,
-    pub(crate) last_batches: LastBatches,
+    pub(crate) last_batches: LastProducerBatches,
     pub(crate) keeps_deletions: bool,
 }
 
@@ -93,7 +96,7 @@ pub struct CompactionRun<'a> {
     /// Random bytes, so that nobody can choose keys that count as the same one.
     pub secret: [u8; 16],
     /// The function that makes the compaction wait for its budget of I/O, or ends it.
-    pub pace: Pace<'a>,
+    pub pace: IoThrottle<'a>,
 }
 
 /// The result of a compaction.
@@ -141,16 +144,16 @@ impl Compaction {
         let list = self.reader.segment_list();
         let segments = list.from(self.reader.log_start_offset());
         let end = segments.partition_point(|segment| segment.base_offset < mapped.end);
-        let mergeable: Vec<Mergeable> =
+        let mergeable: Vec<SegmentSizes> =
             segments.windows(2).take(end).map(|pair| mergeable(&pair[0], &pair[1])).collect();
-        let mut filter = Filter {
+        let mut filter = RecordFilter {
             mapped: &mapped,
             now: run.now,
             delete_retention_ms: run.rules.delete_retention_ms,
             keeps_deletions: self.keeps_deletions,
             last_batches: &self.last_batches,
             end: run.part.end,
-            transactions: SeenTransactions::new(aborted),
+            transactions: TransactionTracker::new(aborted),
         };
         let mut outcome = CompactionOutcome { compacted_to: mapped.end, bytes_before: 0, bytes_after: 0 };
         let mut rest = segments;
@@ -173,7 +176,7 @@ impl Compaction {
         // Recovery rebuilds epochs and producers from the batches, which is impossible once batches are gone.
         self.dir.watch_sync(LeaderEpochs::sync(disk, files.dir()))?;
         for extension in [files::WINDOWS, files::SNAPSHOT] {
-            match disk.open(&files::path(files.dir(), end, extension), Open::ReadWrite) {
+            match disk.open(&files::path(files.dir(), end, extension), OpenMode::ReadWrite) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 file => self.dir.watch_sync(file?.sync_data())?,
             }
@@ -247,7 +250,7 @@ impl Compaction {
     /// Reads the dirty part of the log for the last offset of each key, as far as the memory holds them.
     fn map_keys(&self, aborted: &[AbortedTransaction], run: &CompactionRun<'_>) -> Result<MappedKeys, CompactionError> {
         let ends_behind_start = |transaction: &&AbortedTransaction| transaction.last_offset >= run.part.start;
-        let mut transactions = SeenTransactions::new(aborted.iter().filter(ends_behind_start).copied().collect());
+        let mut transactions = TransactionTracker::new(aborted.iter().filter(ends_behind_start).copied().collect());
         let mapped = self.read_keys(&mut transactions, run)?;
         // The keys of a transaction count only if it was committed, and its marker may lie behind the mapped part.
         self.check_markers(&transactions, mapped.end)?;
@@ -258,7 +261,7 @@ impl Compaction {
     ///
     /// # Errors
     /// `UnlistedAbort` if the index of aborted transactions lacks one.
-    fn check_markers(&self, transactions: &SeenTransactions, from: Offset) -> Result<(), CompactionError> {
+    fn check_markers(&self, transactions: &TransactionTracker, from: Offset) -> Result<(), CompactionError> {
         let (mut open, list, end) = (transactions.committing().clone(), self.reader.segment_list(), self.reader.end());
         for segment in list.from(from) {
             let size = segment.bytes_before(end);
@@ -287,7 +290,7 @@ impl Compaction {
 
     fn read_keys(
         &self,
-        transactions: &mut SeenTransactions,
+        transactions: &mut TransactionTracker,
         run: &CompactionRun<'_>,
     ) -> Result<MappedKeys, CompactionError> {
         let DirtyPart { start, end, .. } = run.part;
@@ -297,7 +300,7 @@ impl Compaction {
         let (list, mut scratch, mut found) = (self.reader.segment_list(), Vec::new(), Vec::new());
         for segment in list.from(start).iter().take_while(|segment| segment.base_offset < end) {
             let position = segment.start_for(start, segment.sealed_size().unwrap_or_default())?;
-            let mut source = SegmentSource::open(segment, position, run.memory.buffer_bytes, run.pace)?;
+            let mut source = SegmentBatchReader::open(segment, position, run.memory.buffer_bytes, run.pace)?;
             while let Some(batch) = source.next()? {
                 // The index leads to a batch before `start`. `transactions` doesn't know those that have ended there.
                 if batch.header().last_offset() < start {
@@ -315,7 +318,7 @@ impl Compaction {
                     continue;
                 }
                 found.clear();
-                for record in StoredRecords::open(&batch, &RECORD_LIMITS, &mut scratch).map_err(records)?.iter() {
+                for record in StoredRecords::decompress(&batch, &RECORD_LIMITS, &mut scratch).map_err(records)?.iter() {
                     let record = record.map_err(records)?;
                     found.extend(
                         record.key.filter(|_| record.offset >= start).map(|key| (keys.hash(key), record.offset)),
@@ -336,7 +339,7 @@ impl Compaction {
     fn compact(
         &self,
         group: &[Arc<Segment>],
-        filter: &mut Filter<'_>,
+        filter: &mut RecordFilter<'_>,
         run: &CompactionRun<'_>,
         truncations: u64,
     ) -> Result<Option<u64>, CompactionError> {
@@ -351,23 +354,24 @@ impl Compaction {
     fn write(
         &self,
         group: &[Arc<Segment>],
-        filter: &mut Filter<'_>,
+        filter: &mut RecordFilter<'_>,
         run: &CompactionRun<'_>,
     ) -> Result<Option<ClosedSegment>, CompactionError> {
         let (buffer_bytes, interval) = (run.memory.buffer_bytes, self.config.index_interval_bytes);
-        let mut output = Output::new(&self.dir, self.reader.shared(), &group[0], buffer_bytes, interval, run.pace);
+        let mut output =
+            CleanedSegmentWriter::new(&self.dir, self.reader.shared(), &group[0], buffer_bytes, interval, run.pace);
         let mut scratch = Vec::new();
         for (index, segment) in group.iter().enumerate() {
             // A merge changes the first segment even if no record goes.
             if index > 0 {
                 output.differ()?;
             }
-            let mut source = SegmentSource::open(segment, 0, buffer_bytes, run.pace)?;
+            let mut source = SegmentBatchReader::open(segment, 0, buffer_bytes, run.pace)?;
             while let Some(batch) = source.next()? {
                 match filter.judge(&batch, &mut scratch)? {
-                    Verdict::Keep => output.keep(&batch)?,
-                    Verdict::Replace(bytes) => output.replace(&bytes)?,
-                    Verdict::Drop => output.differ()?,
+                    BatchDecision::Keep => output.keep(&batch)?,
+                    BatchDecision::Replace(bytes) => output.replace(&bytes)?,
+                    BatchDecision::Drop => output.differ()?,
                 }
             }
         }
@@ -375,8 +379,8 @@ impl Compaction {
     }
 }
 
-fn mergeable(segment: &Segment, next: &Segment) -> Mergeable {
-    Mergeable {
+fn mergeable(segment: &Segment, next: &Segment) -> SegmentSizes {
+    SegmentSizes {
         base_offset: segment.base_offset,
         end: next.base_offset,
         bytes: segment.sealed_size().unwrap_or_default(),

@@ -1,4 +1,7 @@
 //! The names of the files in a partition's directory, and how they are replaced.
+//!
+//! The modules below have the formats of small files (`checkpoint`, `partition_metadata`, `offset_gaps`), the segment files that are
+//! opened on first use, with a limit for each log directory (`open_files`), and the kinds of I/O errors (`io_errors`).
 
 pub(crate) mod checkpoint;
 pub(crate) mod io_errors;
@@ -10,7 +13,7 @@ pub(crate) mod read_at;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use record::Offset;
 
 pub(crate) const LOG: &str = "log";
@@ -89,9 +92,9 @@ pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) 
     let mut temporary = path.to_owned();
     temporary.as_mut_os_string().push(".tmp");
     // A new file is cheaper: the kernel writes a truncated file back when it is closed.
-    let file = match disk.open(&temporary, Open::CreateNew) {
+    let file = match disk.open(&temporary, OpenMode::CreateNew) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-            let file = disk.open(&temporary, Open::ReadWrite)?;
+            let file = disk.open(&temporary, OpenMode::ReadWrite)?;
             file.set_len(0)?;
             file
         }

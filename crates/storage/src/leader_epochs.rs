@@ -8,7 +8,7 @@
 use std::io;
 use std::path::Path;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use record::{LeaderEpoch, Offset};
 
 use crate::files::Durable;
@@ -45,7 +45,7 @@ impl LeaderEpochs {
 
     /// Makes the checkpoint of leader epochs in `dir` durable if it exists. The file's name needs a sync of `dir`.
     pub(crate) fn sync(disk: &Disk, dir: &Path) -> io::Result<()> {
-        match disk.open(&dir.join(files::EPOCHS), Open::ReadWrite) {
+        match disk.open(&dir.join(files::EPOCHS), OpenMode::ReadWrite) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             file => file?.sync_data(),
         }

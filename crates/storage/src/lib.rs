@@ -12,12 +12,29 @@
 //! by timestamp, and computes what has expired ([`LogReader::retained_from`]). The caller decides when: this crate has no clock
 //! and no threads, except that [`LogDir::open_logs`] opens logs on several threads.
 //!
+//! | module | holds |
+//! |---|---|
+//! | `log/` | the writer: append and roll, flush, raise the log start offset, truncate, close; many logs at once |
+//! | `reader/` | reads by offset and by timestamp, aborted transactions for consumers, residency in the page cache |
+//! | `shared_log` | what the writer publishes and readers load without a lock: segments, end, durable end, start |
+//! | `segment/` | one segment: its indexes, scans of batch headers, when it is full, how it leaves the log |
+//! | `log_dir/` | one entry of `log.dirs`: failed or full, the last shutdown, checkpoints, leftover directories |
+//! | `log_dir_move` | moving a log to another log directory while it is written |
+//! | `recovery/` | opening a log: leftovers of a crash, verification, damage, lost writes, producers and epochs |
+//! | `retention/` | which records expire, and when they were written |
+//! | `compaction/` | removing records that are no longer the last ones of their keys |
+//! | `scrub/` | finding damage in old segments, and repairing it with the records of another replica |
+//! | `producers/`, `leader_epochs` | state beside the batches: sequence numbers of producers, leader epochs |
+//! | `transactions/` | open and aborted transactions, and the producers that may begin one |
+//! | `files/` | names of files, atomic replacement, formats of small files, the limit of open files |
+//! | `planted_bugs` | bugs that tests switch on to prove that they find them; in no release |
+//!
 //! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files: `.windows`
 //! beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted transactions, `append-times` and
 //! `partition.metadata.copy` in the directory of a log; `quarantine/`, `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets` and
 //! `.ottla-scrubbed` in the log directory.
 //! A batch is stored as the producer sent it, except for the base offset and leader epoch that [`record::stamp`] puts in front.
-//! Reads look at batch headers only. Lookups by timestamp are the only operation that decodes records.
+//! Reads look at batch headers only. Only lookups by timestamp, compactions and repairs decode the records of producers.
 //!
 //! An idle log has no open files: a segment opens its files on first use, and beyond a limit per [`LogDir`] the least recently
 //! used ones are closed.
@@ -50,18 +67,24 @@ mod planted_bugs;
 #[cfg(test)]
 mod tests;
 
+pub use self::AppendOutcomes as Outcomes;
+pub use self::IoThrottle as Pace;
+pub use self::LastDirUse as LastUse;
+pub use self::LeftoverDir as Leftover;
+pub use self::PreviousSegments as Previous;
 pub use compaction::{
     Compaction, CompactionError, CompactionMemory, CompactionOutcome, CompactionRules, CompactionRun, DirtyPart,
-    Obstacle, Pace,
+    IoThrottle, Obstacle,
 };
 pub use config::LogConfig;
 pub use files::open_files::ReadMode;
 pub use log::bulk_operations::{NewLog, OpenProgress};
 pub use log::{
-    AppendError, AppendFinishedError, AppendOutcome, CloseError, EndTransactionError, Flush, Log, Outcomes, Previous,
+    AppendError, AppendFinishedError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, Flush, Log,
+    PreviousSegments,
 };
 pub use log_dir::{
-    DirContents, LastStop, LastUse, Leftover, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
+    DirContents, LastDirUse, LastStop, LeftoverDir, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
     find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, MoveResult};

@@ -1,8 +1,14 @@
 //! One log directory, an entry of `log.dirs`: whether it has failed or is full, how the last process left it, and its
 //! checkpoints.
+//!
+//! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
+//!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk.
+//! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
+//! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of two logs, and
+//!   `old_message_format` finds logs that only Kafka reads.
 
 pub(crate) mod closed_logs;
-pub(crate) mod free_space;
+mod free_space;
 mod last_shutdown;
 mod leftover_dirs;
 mod leftover_names;
@@ -23,14 +29,14 @@ use record::{Offset, Uuid};
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
 use crate::files::{self, checkpoint, partition_metadata};
-use crate::producers::id_limit::DirProducerIds;
+use crate::producers::id_limit::DirProducerIdCount;
 use closed_logs::{ClosedLog, ClosedLogs};
-use free_space::Room;
+use free_space::FreeSpaceReserve;
 use last_shutdown::NO_EPOCH;
-use offset_checkpoints::OffsetsFile;
+use offset_checkpoints::OffsetCheckpointFile;
 
-pub use last_shutdown::{LastStop, LastUse, last_use};
-pub use leftover_dirs::{DirContents, Leftover};
+pub use last_shutdown::{LastDirUse, LastStop, last_use};
+pub use leftover_dirs::{DirContents, LeftoverDir};
 pub use leftover_names::LeftoverKind;
 pub(crate) use leftover_names::leftover as leftover_name;
 pub use old_message_format::find_old_format;
@@ -44,7 +50,7 @@ pub struct LogDir {
     /// The filesystem of the directory. Opened before the first write, because it reports only later write-back errors.
     filesystem: OnceLock<Filesystem>,
     open_files: Arc<OpenFiles>,
-    producer_ids: Arc<DirProducerIds>,
+    producer_ids: Arc<DirProducerIdCount>,
     failed: AtomicBool,
     /// `true` if the next start can rely on the page cache if this process dies, and so has little to verify. The session file in
     /// the directory tells it.
@@ -62,12 +68,12 @@ pub struct LogDir {
     unopened: Mutex<BTreeSet<String>>,
     /// The paths of the logs from whose end recovery has removed bytes.
     cut: Mutex<BTreeSet<PathBuf>>,
-    recovery_points: OffsetsFile,
-    log_start_offsets: OffsetsFile,
-    high_watermarks: OffsetsFile,
+    recovery_points: OffsetCheckpointFile,
+    log_start_offsets: OffsetCheckpointFile,
+    high_watermarks: OffsetCheckpointFile,
     /// The offsets up to which the logs are compacted.
-    compacted: OffsetsFile,
-    room: Room,
+    compacted: OffsetCheckpointFile,
+    room: FreeSpaceReserve,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogs,
     /// The descriptions of the logs that this process closed, which are stored for the next start.
@@ -98,11 +104,11 @@ impl LogDir {
             claims_logs: AtomicBool::new(false),
             unopened: Mutex::default(),
             cut: Mutex::default(),
-            recovery_points: OffsetsFile::new(RECOVERY_POINTS),
-            log_start_offsets: OffsetsFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
-            high_watermarks: OffsetsFile::new(HIGH_WATERMARKS),
-            compacted: OffsetsFile::new(COMPACTED).with_copy(COMPACTED_COPY),
-            room: Room::default(),
+            recovery_points: OffsetCheckpointFile::new(RECOVERY_POINTS),
+            log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
+            high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
+            compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
+            room: FreeSpaceReserve::default(),
             closed: ClosedLogs::default(),
             closing: Mutex::default(),
         }
@@ -127,14 +133,14 @@ impl LogDir {
     /// Sets how many producer ids the logs of the directory may remember together, besides 1,000 for each.
     #[cfg(test)]
     pub(crate) fn with_producer_ids_max(self, max: usize) -> LogDir {
-        LogDir { producer_ids: Arc::new(DirProducerIds::with_max(max)), ..self }
+        LogDir { producer_ids: Arc::new(DirProducerIdCount::with_max(max)), ..self }
     }
 
     /// Sets how many bytes of the filesystem appends leave free, so that deleting records still works on a full disk; 16 MiB by
     /// default.
     #[must_use]
     pub fn with_reserve_bytes(self, bytes: u64) -> LogDir {
-        LogDir { room: Room::with_reserve(bytes), ..self }
+        LogDir { room: FreeSpaceReserve::with_reserve(bytes), ..self }
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room since. Does no
@@ -180,7 +186,7 @@ impl LogDir {
         self.producer_ids.count()
     }
 
-    pub(crate) fn producer_ids(&self) -> &Arc<DirProducerIds> {
+    pub(crate) fn producer_ids(&self) -> &Arc<DirProducerIdCount> {
         &self.producer_ids
     }
 
@@ -245,7 +251,7 @@ impl LogDir {
     }
 
     /// Finds out how the log directory was used last, without changing anything. From now on [`LogDir::last_broker_epoch`] is known.
-    pub fn last_use(&self) -> io::Result<LastUse> {
+    pub fn last_use(&self) -> io::Result<LastDirUse> {
         let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
         self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
         Ok(last)
@@ -404,7 +410,7 @@ impl LogDir {
             .try_for_each(|file| self.store(file))
     }
 
-    fn store(&self, file: &OffsetsFile) -> io::Result<()> {
+    fn store(&self, file: &OffsetCheckpointFile) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         self.watch(file.store(&self.disk, &self.path))
     }

@@ -14,7 +14,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use host::{File, Open};
+use host::{File, OpenMode};
 use record::{Offset, Uuid};
 
 use crate::config::LogConfig;
@@ -25,7 +25,7 @@ use crate::log_dir::{LastStop, LeftoverKind, LogDir, leftover_name};
 use crate::reader::LogReader;
 use crate::recovery::OpenError;
 use crate::segment::Segment;
-use crate::segment::retirement::{RetiredRange, retire};
+use crate::segment::retirement::{RetiredSegmentRange, retire};
 use crate::shared_log::CompactionPause;
 
 /// The number of bytes that are copied with one read and one write while a log is moved.
@@ -249,7 +249,7 @@ impl FutureLog {
         if self.copied.first_key_value().is_none_or(|(base, _)| *base >= first) {
             return Ok(());
         }
-        for path in self.to.watch(retire(self.to.disk(), &self.path, RetiredRange::Below(first)))? {
+        for path in self.to.watch(retire(self.to.disk(), &self.path, RetiredSegmentRange::Below(first)))? {
             self.to.watch(self.to.disk().remove_file(&path))?;
         }
         self.copied.retain(|base, _| *base >= first);
@@ -262,7 +262,7 @@ impl FutureLog {
         if from == Some(len) {
             return Ok(0);
         }
-        let copy = self.to.watch(self.to.disk().open(&files::path(&self.path, base, files::LOG), Open::Create))?;
+        let copy = self.to.watch(self.to.disk().open(&files::path(&self.path, base, files::LOG), OpenMode::Create))?;
         let from = from.unwrap_or(0);
         let mut at = from;
         let mut chunk = vec![0; usize::try_from((len - from.min(len)).min(CHUNK_BYTES)).unwrap_or(0)];
@@ -304,7 +304,7 @@ impl FutureLog {
 
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.to.take_room(bytes.len() as u64)?;
-        let written = self.to.disk().open(&self.path.join(name), Open::Create).and_then(|file| {
+        let written = self.to.disk().open(&self.path.join(name), OpenMode::Create).and_then(|file| {
             file.set_len(0)?;
             file.write_all_at(bytes, 0)?;
             Ok(file)

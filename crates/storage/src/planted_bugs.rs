@@ -7,7 +7,7 @@ use std::sync::Arc;
 use host::File;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Bug {
+pub(crate) enum PlantedBug {
     /// A bug that tests plant on purpose: a batch is acknowledged at once, but written only when the next one comes.
     AckBeforeWrite,
     /// A bug that tests plant on purpose: the names of a new segment's files are not made durable.
@@ -17,19 +17,19 @@ pub(crate) enum Bug {
     DedupWindowOffByOne,
 }
 
-type Write = (Arc<File>, Vec<u8>, u64);
+type DelayedWrite = (Arc<File>, Vec<u8>, u64);
 
 thread_local! {
-    static PLANTED: Cell<Option<Bug>> = const { Cell::new(None) };
-    static LATER: RefCell<Option<Write>> = const { RefCell::new(None) };
+    static PLANTED: Cell<Option<PlantedBug>> = const { Cell::new(None) };
+    static LATER: RefCell<Option<DelayedWrite>> = const { RefCell::new(None) };
 }
 
-pub(crate) fn is(bug: Bug) -> bool {
+pub(crate) fn is(bug: PlantedBug) -> bool {
     PLANTED.get() == Some(bug)
 }
 
 /// Runs `check` with the bug planted in this thread.
-pub(crate) fn with<T>(bug: Bug, check: impl FnOnce() -> T) -> T {
+pub(crate) fn with<T>(bug: PlantedBug, check: impl FnOnce() -> T) -> T {
     PLANTED.set(Some(bug));
     let outcome = check();
     PLANTED.set(None);

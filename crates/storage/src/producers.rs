@@ -13,7 +13,7 @@ use crate::transactions::{StaleEnd, TransactionEnd};
 
 /// The state of all idempotent producers of one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Producers(BTreeMap<ProducerId, Producer>);
+pub(crate) struct ProducerStates(BTreeMap<ProducerId, ProducerState>);
 
 /// The result of checking a batch's sequence number.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,7 +96,7 @@ pub struct ActiveProducer {
 
 /// The state of one idempotent producer in a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Producer {
+struct ProducerState {
     epoch: ProducerEpoch,
     /// The largest timestamp of the producer's last batch.
     timestamp: Timestamp,
@@ -123,7 +123,7 @@ struct AppendedBatch {
 
 /// The last batch of each producer in a log. A compaction keeps it, because it tells the producer's epoch and sequence number.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastBatches(BTreeMap<ProducerId, LastBatch>);
+pub(crate) struct LastProducerBatches(BTreeMap<ProducerId, LastBatch>);
 
 /// The facts by which the last batch of a producer is recognised.
 #[derive(Clone, Copy, Debug)]
@@ -135,7 +135,7 @@ enum LastBatch {
     Marker(ProducerEpoch, Timestamp),
 }
 
-impl LastBatches {
+impl LastProducerBatches {
     /// Returns whether the batch with this header is the last one of its producer. Markers of the same millisecond all count as the last.
     pub(crate) fn has(&self, header: &BatchHeader) -> bool {
         match self.0.get(&header.producer_id) {
@@ -152,7 +152,7 @@ impl LastBatches {
 /// and may repeat any of them.
 const WINDOW_BATCHES: usize = 5;
 
-impl Producers {
+impl ProducerStates {
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -217,16 +217,17 @@ impl Producers {
         if header.producer_id < ProducerId(0) {
             return TransactionChange::None;
         }
-        let producer = self.0.entry(header.producer_id).or_insert_with(|| Producer::new(header.producer_epoch));
+        let producer = self.0.entry(header.producer_id).or_insert_with(|| ProducerState::new(header.producer_epoch));
         // Sequence numbers begin again in each epoch. An open transaction stays until its marker, which may have the new epoch.
         if header.producer_epoch > producer.epoch {
-            let Producer { transaction_start, coordinator_epoch, .. } = *producer;
-            *producer = Producer { transaction_start, coordinator_epoch, ..Producer::new(header.producer_epoch) };
+            let ProducerState { transaction_start, coordinator_epoch, .. } = *producer;
+            *producer =
+                ProducerState { transaction_start, coordinator_epoch, ..ProducerState::new(header.producer_epoch) };
         }
         producer.update(header, base_offset)
     }
 
-    /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like [`Producers::update`]. Keeps
+    /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like [`ProducerStates::update`]. Keeps
     /// not many more than [`id_limit::LOG_IDS_MAX`] producers.
     pub(crate) fn replay(&mut self, header: &BatchHeader, base_offset: Offset) -> TransactionChange {
         let len_before = self.len();
@@ -250,12 +251,12 @@ impl Producers {
     }
 
     /// Returns the last batch of each producer.
-    pub(crate) fn last_batches(&self) -> LastBatches {
-        LastBatches(self.0.iter().map(|(id, producer)| (*id, producer.last_batch())).collect())
+    pub(crate) fn last_batches(&self) -> LastProducerBatches {
+        LastProducerBatches(self.0.iter().map(|(id, producer)| (*id, producer.last_batch())).collect())
     }
 
     /// Copies from `other` the state of each producer that is missing in `self` or has a later batch in `other`.
-    pub(crate) fn adopt(&mut self, other: Producers) {
+    pub(crate) fn adopt(&mut self, other: ProducerStates) {
         for (id, producer) in other.0 {
             match self.0.get(&id) {
                 Some(known) if known.last_offset() >= producer.last_offset() => {}
@@ -290,10 +291,10 @@ impl Producers {
     }
 }
 
-impl Producer {
-    fn new(epoch: ProducerEpoch) -> Producer {
+impl ProducerState {
+    fn new(epoch: ProducerEpoch) -> ProducerState {
         let (timestamp, window) = (Timestamp::NONE, BatchWindow::default());
-        Producer { epoch, timestamp, coordinator_epoch: -1, transaction_start: None, window }
+        ProducerState { epoch, timestamp, coordinator_epoch: -1, transaction_start: None, window }
     }
 
     fn last_offset(&self) -> Option<Offset> {
@@ -393,7 +394,7 @@ impl AppendedBatch {
 
 fn window_batches() -> usize {
     #[cfg(test)]
-    if crate::planted_bugs::is(crate::planted_bugs::Bug::DedupWindowOffByOne) {
+    if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::DedupWindowOffByOne) {
         return WINDOW_BATCHES - 1;
     }
     WINDOW_BATCHES

@@ -1,4 +1,8 @@
 //! Reads a log by offset and by timestamp while another thread appends to it.
+//!
+//! Any number of [`LogReader`]s read a log without a lock. Reads by offset use only the index and the batch headers.
+//! `timestamp_lookup` finds records by time, `aborted_transactions` those that consumers of committed records skip, and
+//! `page_cache_residency` reports which part of the log is in the page cache.
 
 pub(crate) mod aborted_transactions;
 pub(crate) mod page_cache_residency;
@@ -16,7 +20,7 @@ use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
 use crate::segment::Segment;
-use crate::segment::header_scan::{LocatedBatch, Scan};
+use crate::segment::header_scan::{HeaderScan, LocatedBatch};
 use crate::shared_log::{SegmentList, SharedLog};
 
 /// A reader of one log. It takes no lock, not even the writer's. Clones read the same log.
@@ -301,7 +305,13 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
 
 /// Returns an iterator over the segment's batches from the position of `hint` on, if a batch with the hint's offset is still
 /// there. Any error gives `None`: the search without a hint meets it again.
-fn scan_from<'a>(segment: &'a Segment, hint: &LogPosition, from: Offset, end: u32, mode: ReadMode) -> Option<Scan<'a>> {
+fn scan_from<'a>(
+    segment: &'a Segment,
+    hint: &LogPosition,
+    from: Offset,
+    end: u32,
+    mode: ReadMode,
+) -> Option<HeaderScan<'a>> {
     // A compaction has moved the batches, so a position from before means nothing.
     if segment.is_compacted() || hint.segment != segment.base_offset || hint.offset > from || hint.position >= end {
         return None;

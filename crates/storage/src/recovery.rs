@@ -16,12 +16,15 @@
 //!   error. Nothing else in the log is given up for them.
 //! - Indexes are completed or rebuilt.
 //! - Everything that remains is made durable before anybody sees it, names of files included. So a second crash takes nothing
-//!   that was read after the first one. [`Syncs`] tells who does that. The exception is the death of a process when nobody asked
+//!   that was read after the first one. [`RecoverySyncMode`] tells who does that. The exception is the death of a process when nobody asked
 //!   for flushes: then the log is as before, in the page cache above its recovery point.
 //!
 //! The log starts at the offset in the checkpoint, or at its first segment if that begins above. As in Kafka, a start beyond the
 //! end leaves an empty log that begins there: a power failure took records that were deleted anyway, and their offsets must not
 //! be assigned twice. Segments below the start stay until retention looks at them.
+//!
+//! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`. `closed_log` skips
+//! them for a log that a clean stop has described.
 
 mod closed_log;
 mod context;
@@ -52,23 +55,23 @@ use crate::files::offset_gaps;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::{LastStop, LogDir, LogDirFailed};
-use crate::producers::Producers;
+use crate::producers::ProducerStates;
 use crate::retention::append_times::AppendTimes;
 #[cfg(doc)]
 use crate::segment::Damage;
 use crate::segment::Segment;
 use crate::segment::active::ActiveSegment;
-use context::OpeningLog;
-use file_listing::Listing;
+use context::RecoveryContext;
+use file_listing::LogFileListing;
 use last_segment::LastSegment;
-use lost_writes::{CrashState, Gap};
-use producers_and_epochs::LogState;
-use verification_start::Trusted;
+use lost_writes::{CrashAssumptions, LostWriteGap};
+use producers_and_epochs::ProducersAndEpochs;
+use verification_start::TrustedPrefix;
 
-pub(crate) use context::Syncs;
+pub(crate) use context::RecoverySyncMode;
 pub(crate) use find_batches::find_batches;
 pub(crate) use producers_and_epochs::needs_none_to_close;
-pub(crate) use recovered_log::{Durability, Recovered};
+pub(crate) use recovered_log::{Durability, RecoveredLog};
 pub(crate) use runtime_damage::{quarantine_path, set_aside, store_damage};
 
 /// The error of opening or creating a log.
@@ -82,15 +85,15 @@ pub enum OpenError {
     Io(#[from] io::Error),
 }
 
-/// Opens the files of the log `name` for [`crate::Log::open`], and repairs them if necessary. With [`Syncs::PerFile`] the log is
+/// Opens the files of the log `name` for [`crate::Log::open`], and repairs them if necessary. With [`RecoverySyncMode::PerFile`] the log is
 /// then durable and its recovery point stored, unless the [`Durability`] in the result says otherwise.
 pub(crate) fn open(
     dir: &LogDir,
     name: &str,
     config: &LogConfig,
     stop: LastStop,
-    syncs: Syncs,
-) -> Result<Recovered, OpenError> {
+    syncs: RecoverySyncMode,
+) -> Result<RecoveredLog, OpenError> {
     let opened = try_open(dir, name, config, stop, syncs);
     dir.note_opened(name, opened.is_ok());
     opened
@@ -101,8 +104,8 @@ fn try_open(
     name: &str,
     config: &LogConfig,
     stop: LastStop,
-    syncs: Syncs,
-) -> Result<Recovered, OpenError> {
+    syncs: RecoverySyncMode,
+) -> Result<RecoveredLog, OpenError> {
     let path = dir.path().join(name);
     let start = dir.log_start_offset(name)?;
     // Kafka's checkpoint has no checksum, so the offset may be garbage.
@@ -113,7 +116,7 @@ fn try_open(
     let is_sure = matches!(stop, LastStop::Clean | LastStop::ProcessCrash);
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
     let opening =
-        OpeningLog { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+        RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
     if stop == LastStop::Clean
         && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
@@ -130,74 +133,79 @@ fn try_open(
     dir.claim_if_asked(name)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());
-    // With `Syncs::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its sync.
-    if syncs == Syncs::PerFile {
+    // With `RecoverySyncMode::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its sync.
+    if syncs == RecoverySyncMode::PerFile {
         dir.note_recovery_point(name, recovered.recovery_point())?;
     }
     Ok(recovered)
 }
 
 /// Creates the files of a log in a new, empty directory. Nothing is durable yet.
-pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result<Recovered> {
+pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result<RecoveredLog> {
     let path = dir.path().join(name);
     let files = LogFiles::new(dir.open_files(), &path);
-    let (syncs, start, has_recovery_point, durable_below) = (Syncs::ByCaller, Offset(0), false, Offset(i64::MAX));
+    let (syncs, start, has_recovery_point, durable_below) =
+        (RecoverySyncMode::ByCaller, Offset(0), false, Offset(i64::MAX));
     let opening =
-        OpeningLog { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+        RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
     let last = LastSegment::empty(Segment::create(&files, Offset(0))?, config);
-    let state = LogState { producers: Producers::default(), epochs: LeaderEpochs::default(), snapshot_position: 0 };
+    let state = ProducersAndEpochs {
+        producers: ProducerStates::default(),
+        epochs: LeaderEpochs::default(),
+        snapshot_position: 0,
+    };
     opening.assemble(vec![], last, |_, _, _| Ok(Some(state))).map(|created| {
         let created = created.expect("the closure returns a state");
         created.segments.iter().for_each(|segment| segment.close_files());
-        Recovered { durability: Durability::AfterSync, ..created }
+        RecoveredLog { durability: Durability::AfterSync, ..created }
     })
 }
 
 /// The largest log start offset that is accepted: above it there is no room for the offsets of a segment.
 const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
-impl OpeningLog<'_> {
+impl RecoveryContext<'_> {
     /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the settings
     /// ask for no flushes, and the recovery point is known. Otherwise opens the log durably.
-    fn open_soon_or_safely(self, stop: LastStop, recovery_point: Option<Offset>) -> io::Result<Recovered> {
+    fn open_soon_or_safely(self, stop: LastStop, recovery_point: Option<Offset>) -> io::Result<RecoveredLog> {
         if stop == LastStop::ProcessCrash
             && self.config.leaves_syncs_to_kernel()
             && let Some(point) = recovery_point
         {
-            let recovered = OpeningLog { syncs: Syncs::Deferred, ..self }.open(stop, point)?;
+            let recovered = RecoveryContext { syncs: RecoverySyncMode::Deferred, ..self }.open(stop, point)?;
             // A recovery point above the end means that synced records are missing. The log is then opened again, with syncs.
             if point <= recovered.next_offset {
-                return Ok(Recovered { durability: Durability::Below(point), ..recovered });
+                return Ok(RecoveredLog { durability: Durability::Below(point), ..recovered });
             }
         }
         self.open(stop, recovery_point.unwrap_or_default())
     }
 
-    fn open(self, stop: LastStop, recovery_point: Offset) -> io::Result<Recovered> {
-        let mut listing = Listing::read(self)?;
+    fn open(self, stop: LastStop, recovery_point: Offset) -> io::Result<RecoveredLog> {
+        let mut listing = LogFileListing::read(self)?;
         // First, because a finished compaction replaces segments that the other steps would read.
         if unfinished_files::settle(self, &listing)? {
-            listing = Listing::read(self)?;
+            listing = LogFileListing::read(self)?;
         }
         if self.dir.has_foreign_logs() {
             // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
             let closed = if stop == LastStop::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
-            listing = Listing::read(self)?;
+            listing = LogFileListing::read(self)?;
         }
         // If the files contradict the mark of a clean stop, the log is recovered like any other.
         if stop == LastStop::Clean
             && let Some(recovered) = self.open_clean(&listing)?
         {
-            return Ok(Recovered { durability: Durability::Closed, ..recovered });
+            return Ok(RecoveredLog { durability: Durability::Closed, ..recovered });
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
         // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.
         if stop != LastStop::ProcessCrash {
-            let durable = if self.syncs == Syncs::PerFile { Durable::Yes } else { Durable::No };
+            let durable = if self.syncs == RecoverySyncMode::PerFile { Durable::Yes } else { Durable::No };
             AppendTimes::truncate_file(self.disk(), self.path, recovered.next_offset, durable)?;
         }
-        if self.syncs == Syncs::PerFile {
+        if self.syncs == RecoverySyncMode::PerFile {
             // The names of the log's directory and of its files may be in the page cache only.
             self.dir.watch_sync(self.disk().sync_dir(self.path))?;
             self.dir.watch_sync(self.disk().sync_dir(self.dir.path()))?;
@@ -206,13 +214,13 @@ impl OpeningLog<'_> {
         // that the name of an empty last segment was.
         let was_durable =
             stop == LastStop::ProcessCrash && recovery_point == recovered.next_offset && !recovered.active.is_empty();
-        let needs_sync = self.syncs == Syncs::ByCaller && !was_durable;
-        Ok(Recovered { durability: if needs_sync { Durability::AfterSync } else { Durability::All }, ..recovered })
+        let needs_sync = self.syncs == RecoverySyncMode::ByCaller && !was_durable;
+        Ok(RecoveredLog { durability: if needs_sync { Durability::AfterSync } else { Durability::All }, ..recovered })
     }
 
     /// Opens a log that the last process closed, without verifying its batches. Returns `None` if the files show that the log
     /// wasn't closed.
-    fn open_clean(self, listing: &Listing) -> io::Result<Option<Recovered>> {
+    fn open_clean(self, listing: &LogFileListing) -> io::Result<Option<RecoveredLog>> {
         let Some((last, sealed)) = listing.logs.split_last() else { return Ok(None) };
         let Some(last) = last_segment::resume(self, listing, *last)? else { return Ok(None) };
         if last.next_offset < self.start {
@@ -230,7 +238,7 @@ impl OpeningLog<'_> {
         })
     }
 
-    fn recover(self, listing: &Listing, stop: LastStop, recovery_point: Offset) -> io::Result<Recovered> {
+    fn recover(self, listing: &LogFileListing, stop: LastStop, recovery_point: Offset) -> io::Result<RecoveredLog> {
         let mut gap = match self.recover_up_to_gap(listing, stop, recovery_point)? {
             Ok(recovered) => return Ok(recovered),
             Err(gap) => gap,
@@ -238,7 +246,7 @@ impl OpeningLog<'_> {
         // The search begins with the last segment, so an earlier one may have another gap.
         loop {
             lost_writes::cut(self, &gap)?;
-            match self.recover_up_to_gap(&Listing::read(self)?, stop, recovery_point)? {
+            match self.recover_up_to_gap(&LogFileListing::read(self)?, stop, recovery_point)? {
                 Ok(recovered) => return Ok(recovered),
                 Err(earlier) => gap = earlier,
             }
@@ -247,13 +255,13 @@ impl OpeningLog<'_> {
 
     fn recover_up_to_gap(
         self,
-        listing: &Listing,
+        listing: &LogFileListing,
         stop: LastStop,
         recovery_point: Offset,
-    ) -> io::Result<Result<Recovered, Gap>> {
+    ) -> io::Result<Result<RecoveredLog, LostWriteGap>> {
         let is_process = stop == LastStop::ProcessCrash;
         // Index entries are written after their batches, but only the page cache keeps that order.
-        let trusted = if is_process { Trusted::Indexed } else { Trusted::Below(recovery_point) };
+        let trusted = if is_process { TrustedPrefix::Indexed } else { TrustedPrefix::Below(recovery_point) };
         let logs = last_segment::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
         let Some((last_base, sealed)) = logs.split_last() else {
             return self.begin_at(listing, vec![], self.start).map(Ok);
@@ -262,7 +270,7 @@ impl OpeningLog<'_> {
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
         // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastStop::PowerFailure && self.has_recovery_point;
-        let crash = CrashState { recovery_point, may_have_gaps };
+        let crash = CrashAssumptions { recovery_point, may_have_gaps };
         let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,
             Err(gap) => return Ok(Err(gap)),
@@ -270,7 +278,7 @@ impl OpeningLog<'_> {
         // A recovery point outside of the log proves nothing.
         let is_in_log = recovery_point <= last.next_offset;
         let recovery_point = if is_in_log { recovery_point } else { Offset(0) }.max(compacted_below);
-        let crash = CrashState { recovery_point, may_have_gaps: may_have_gaps && is_in_log };
+        let crash = CrashAssumptions { recovery_point, may_have_gaps: may_have_gaps && is_in_log };
         let mut segments = Vec::with_capacity(logs.len());
         for (base_offset, next) in sealed.iter().zip(&logs[1..]) {
             let segment = match () {
@@ -299,17 +307,22 @@ impl OpeningLog<'_> {
     }
 
     /// Begins a new, empty segment at `offset` after `segments`, and returns the opened log.
-    fn begin_at(self, listing: &Listing, segments: Vec<Arc<Segment>>, offset: Offset) -> io::Result<Recovered> {
+    fn begin_at(
+        self,
+        listing: &LogFileListing,
+        segments: Vec<Arc<Segment>>,
+        offset: Offset,
+    ) -> io::Result<RecoveredLog> {
         let segment = Segment::create(self.files, offset)?;
         self.assemble_rebuilt(listing, segments, LastSegment::empty(segment, self.config))
     }
 
     fn assemble_rebuilt(
         self,
-        listing: &Listing,
+        listing: &LogFileListing,
         segments: Vec<Arc<Segment>>,
         last: LastSegment,
-    ) -> io::Result<Recovered> {
+    ) -> io::Result<RecoveredLog> {
         let recovered = self.assemble(segments, last, |segments, size, ends| {
             producers_and_epochs::rebuild(self, listing, segments, size, ends).map(Some)
         })?;
@@ -320,17 +333,17 @@ impl OpeningLog<'_> {
         self,
         mut segments: Vec<Arc<Segment>>,
         last: LastSegment,
-        state: impl FnOnce(&[Arc<Segment>], u32, Range<Offset>) -> io::Result<Option<LogState>>,
-    ) -> io::Result<Option<Recovered>> {
+        state: impl FnOnce(&[Arc<Segment>], u32, Range<Offset>) -> io::Result<Option<ProducersAndEpochs>>,
+    ) -> io::Result<Option<RecoveredLog>> {
         let LastSegment { segment, size, next_offset, indexer } = last;
         let first_timestamp = segment.first_timestamp(size);
         let segment = Arc::new(segment);
         segments.push(Arc::clone(&segment));
         let log_start_offset = self.start.max(segments[0].base_offset);
         let Some(state) = state(&segments, size, log_start_offset..next_offset)? else { return Ok(None) };
-        let LogState { producers, epochs, snapshot_position } = state;
+        let ProducersAndEpochs { producers, epochs, snapshot_position } = state;
         let active = ActiveSegment::new(segment, size, indexer, first_timestamp);
-        Ok(Some(Recovered {
+        Ok(Some(RecoveredLog {
             segments,
             active,
             log_start_offset,

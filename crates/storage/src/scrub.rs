@@ -34,17 +34,17 @@ use std::sync::Arc;
 use host::DirectFile;
 use record::Offset;
 
-use crate::compaction::Pace;
+use crate::compaction::IoThrottle;
 use crate::config::LogConfig;
 use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
-use crate::producers::LastBatches;
+use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
 use crate::segment::{Damage, Segment};
-use damage_survey::Survey;
-use repair::Repair;
+use damage_survey::DamageSurvey;
+use repair::SegmentRepair;
 
 pub use damage_survey::LostRecords;
 pub use error::RepairError;
@@ -56,7 +56,7 @@ pub struct Scrub {
     pub(crate) reader: LogReader,
     pub(crate) dir: Arc<LogDir>,
     pub(crate) config: Arc<LogConfig>,
-    pub(crate) last_batches: LastBatches,
+    pub(crate) last_batches: LastProducerBatches,
     pub(crate) epochs: LeaderEpochs,
 }
 
@@ -98,9 +98,9 @@ impl Scrub {
     ///
     /// From then on, reading lost records fails with [`crate::ReadError::Corrupt`]. The list of them is empty if the page cache still has
     /// what the disk has lost. In any case [`Scrub::repair`] is the next step.
-    pub fn check(&self, base_offset: Offset, pace: Pace<'_>) -> io::Result<Option<Vec<LostRecords>>> {
+    pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
-        let Survey { mut on_disk, lost } = match self.survey(&segment, end, pace) {
+        let DamageSurvey { mut on_disk, lost } = match self.survey(&segment, end, pace) {
             Ok(Some(survey)) => survey,
             Ok(None) => return Ok(None),
             // Somebody has removed the file. Reads report that.
@@ -135,7 +135,8 @@ impl Scrub {
         let Scrub { reader, dir, config, last_batches, epochs } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
         let (segment, lost) = (&segment, &survey.lost[..]);
-        Repair { reader, dir, config, last_batches, epochs, run, segment, end, lost, compacted_to, truncations }.run()
+        SegmentRepair { reader, dir, config, last_batches, epochs, run, segment, end, lost, compacted_to, truncations }
+            .run()
     }
 
     /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on disk.
@@ -147,7 +148,7 @@ impl Scrub {
     }
 
     /// Finds the damaged parts of a segment that ends at the offset `end`. Returns `None` if the segment has left the log.
-    fn survey(&self, segment: &Arc<Segment>, end: Offset, pace: Pace<'_>) -> io::Result<Option<Survey>> {
+    fn survey(&self, segment: &Arc<Segment>, end: Offset, pace: IoThrottle<'_>) -> io::Result<Option<DamageSurvey>> {
         let (disk, log) = (self.dir.disk(), segment.files().dir());
         let file = {
             // A compaction may give the name to another file.
@@ -158,7 +159,7 @@ impl Scrub {
             DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG))?
         };
         let may_have_gaps = offset_gaps::are_allowed(disk, log)?;
-        Survey::of(segment, end, &file, may_have_gaps, pace).map(Some)
+        DamageSurvey::of(segment, end, &file, may_have_gaps, pace).map(Some)
     }
 
     /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment has left the log

@@ -1,11 +1,17 @@
 //! One segment of a log: a file of batches and its two indexes.
+//!
+//! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is full, and
+//!   `indexer` which batches get entries in an `index`.
+//! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the batch headers from there. `header_replay`
+//!   does that across segments.
+//! - Leaving the log: `retirement` renames the files, and `removed_batches` keeps the batches that a truncation must not lose.
 
 pub(crate) mod active;
 pub(crate) mod header_replay;
 pub(crate) mod header_scan;
 pub(crate) mod index;
 pub(crate) mod indexer;
-pub(crate) mod offset_lookup;
+mod offset_lookup;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;
 pub(crate) mod retirement;
@@ -22,7 +28,7 @@ use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::transactions::TransactionIndex;
-use index::{Index, OffsetEntry, TimeEntry};
+use index::{OffsetEntry, SparseIndex, TimeEntry};
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one: readers take
 /// that from the end of the log. Its files are opened on first use.
@@ -31,8 +37,8 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     files: Arc<LogFiles>,
     log: LazyFile,
-    pub(crate) offset_index: Index<OffsetEntry>,
-    pub(crate) time_index: Index<TimeEntry>,
+    pub(crate) offset_index: SparseIndex<OffsetEntry>,
+    pub(crate) time_index: SparseIndex<TimeEntry>,
     pub(crate) transactions: TransactionIndex,
     /// The damage that recovery or the scrubber found in this segment, in ascending order.
     damage: Box<[Damage]>,
@@ -112,8 +118,8 @@ impl Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            offset_index: Index::open(files, base_offset)?,
-            time_index: Index::open(files, base_offset)?,
+            offset_index: SparseIndex::open(files, base_offset)?,
+            time_index: SparseIndex::open(files, base_offset)?,
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             size: OnceLock::new(),
@@ -130,8 +136,8 @@ impl Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            offset_index: Index::known(files, base_offset, closed.offset_entries),
-            time_index: Index::known(files, base_offset, closed.time_entries),
+            offset_index: SparseIndex::known(files, base_offset, closed.offset_entries),
+            time_index: SparseIndex::known(files, base_offset, closed.time_entries),
             transactions: TransactionIndex::new(files, base_offset),
             damage: Box::default(),
             size: OnceLock::new(),

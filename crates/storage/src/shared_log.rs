@@ -10,7 +10,7 @@ use record::Offset;
 use crate::files::open_files::LogFiles;
 use crate::log_position::{LogPosition, PositionCell};
 use crate::segment::Segment;
-use crate::transactions::Unstable;
+use crate::transactions::UnstableTransactions;
 
 /// The state that the writer and the readers of a log share. The writer publishes a new segment before an end that lies in it.
 #[derive(Debug)]
@@ -21,8 +21,8 @@ pub(crate) struct SharedLog {
     pub(crate) durable_end: PositionCell,
     log_start_offset: AtomicI64,
     /// The transactions that hold back the last stable offset.
-    pub(crate) unstable: Unstable,
-    sealed: Mutex<SealedFiles>,
+    pub(crate) unstable: UnstableTransactions,
+    sealed: Mutex<SealedSegmentsLock>,
 }
 
 /// The lock on the names of a log's sealed segments, and what a compaction must know before it replaces any of them.
@@ -30,7 +30,7 @@ pub(crate) struct SharedLog {
 /// A compaction holds the lock while it renames files, and the writer of the log while segments leave the log or are cut. Appends and
 /// readers never take it. Whoever also needs the lock on the log takes that first.
 #[derive(Debug, Default)]
-pub(crate) struct SealedFiles {
+pub(crate) struct SealedSegmentsLock {
     /// The number of times that records were removed from the end of the log. A compaction that began before must end: it may have
     /// dropped records because of later ones that are gone.
     pub(crate) truncations: u64,
@@ -57,7 +57,7 @@ impl Drop for CompactionPause {
     }
 }
 
-impl SealedFiles {
+impl SealedSegmentsLock {
     /// Returns whether a compaction may create, rename or remove files of the log.
     pub(crate) fn may_compact(&self, files: &LogFiles) -> bool {
         !self.is_closed && self.copies == 0 && !files.is_deleted()
@@ -72,13 +72,13 @@ impl SharedLog {
             end: PositionCell::new(end),
             durable_end: PositionCell::new(end),
             log_start_offset,
-            unstable: Unstable::default(),
+            unstable: UnstableTransactions::default(),
             sealed: Mutex::default(),
         }
     }
 
-    /// Locks the names of the log's sealed segments. See [`SealedFiles`].
-    pub(crate) fn sealed(&self) -> MutexGuard<'_, SealedFiles> {
+    /// Locks the names of the log's sealed segments. See [`SealedSegmentsLock`].
+    pub(crate) fn sealed(&self) -> MutexGuard<'_, SealedSegmentsLock> {
         self.sealed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -6,21 +6,21 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::sim::{Failure, Fault, OpKind};
+use crate::sim::{Fault, InjectedFailure, OpKind};
 
 /// The operating system's filesystem and a simulated one, each with an empty directory.
-struct Both {
+struct RealAndSimDisk {
     _temporary: TempDir,
     sides: [(Disk, PathBuf); 2],
 }
 
-impl Both {
-    fn new() -> Both {
+impl RealAndSimDisk {
+    fn new() -> RealAndSimDisk {
         let temporary = tempfile::tempdir().unwrap();
         let sim = Disk::sim(SimDisk::new());
         sim.create_dir_all(Path::new("/root")).unwrap();
         let sides = [(Disk::real(), temporary.path().to_owned()), (sim, PathBuf::from("/root"))];
-        Both { _temporary: temporary, sides }
+        RealAndSimDisk { _temporary: temporary, sides }
     }
 
     /// Calls `of` for the real and for the simulated filesystem, checks that the results are equal, and returns the result.
@@ -38,8 +38,8 @@ fn answer<T>(result: io::Result<T>) -> Result<T, Option<i32>> {
 
 #[test]
 fn each_way_to_open_a_file_accepts_or_rejects_the_same_paths() {
-    use Open::*;
-    let both = Both::new();
+    use OpenMode::*;
+    let both = RealAndSimDisk::new();
     both.same(|disk, root| disk.open(&root.join("there"), CreateNew).unwrap().write_all_at(b"abc", 0).unwrap());
     for (name, how, verdict) in [
         ("there", Read, Ok(3)),
@@ -60,20 +60,20 @@ fn each_way_to_open_a_file_accepts_or_rejects_the_same_paths() {
 
 #[test]
 fn a_file_opened_for_reading_cannot_be_changed() {
-    let both = Both::new();
-    both.same(|disk, root| disk.open(&root.join("f"), Open::Create).map(drop).unwrap());
-    let read_only = |disk: &Disk, root: &Path| disk.open(&root.join("f"), Open::Read).unwrap();
+    let both = RealAndSimDisk::new();
+    both.same(|disk, root| disk.open(&root.join("f"), OpenMode::Create).map(drop).unwrap());
+    let read_only = |disk: &Disk, root: &Path| disk.open(&root.join("f"), OpenMode::Read).unwrap();
     assert_eq!(both.same(|d, r| answer(read_only(d, r).write_all_at(b"x", 0))), Err(Some(libc::EBADF)));
     assert_eq!(both.same(|d, r| answer(read_only(d, r).set_len(4))), Err(Some(libc::EINVAL)));
 }
 
 #[test]
 fn a_write_of_more_slices_than_one_call_accepts_is_complete() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     let parts: Vec<Vec<u8>> = (0..3 * SLICES_PER_CALL).map(|i| vec![i as u8; i % 4]).collect();
     let bytes = both.same(|disk, root| {
         let mut slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
-        disk.open(&root.join("f"), Open::Create).unwrap().write_all_vectored_at(&mut slices, 5).unwrap();
+        disk.open(&root.join("f"), OpenMode::Create).unwrap().write_all_vectored_at(&mut slices, 5).unwrap();
         disk.read(&root.join("f")).unwrap()
     });
     assert_eq!(bytes, [vec![0; 5], parts.concat()].concat());
@@ -82,10 +82,10 @@ fn a_write_of_more_slices_than_one_call_accepts_is_complete() {
 #[test]
 fn short_and_interrupted_writes_and_reads_are_continued() {
     let sim = SimDisk::new();
-    let file = Disk::sim(sim.clone()).open(Path::new("/f"), Open::Create).unwrap();
+    let file = Disk::sim(sim.clone()).open(Path::new("/f"), OpenMode::Create).unwrap();
     for kind in [OpKind::Write, OpKind::Read] {
-        sim.inject(Fault::next(kind, Failure::Short(3)).times(2));
-        sim.inject(Fault::next(kind, Failure::Interrupted));
+        sim.inject(Fault::next(kind, InjectedFailure::Short(3)).times(2));
+        sim.inject(Fault::next(kind, InjectedFailure::Interrupted));
     }
     let mut slices = [IoSlice::new(b"ab"), IoSlice::new(b""), IoSlice::new(b"cdefgh")];
     file.write_all_vectored_at(&mut slices, 1).unwrap();
@@ -97,8 +97,8 @@ fn short_and_interrupted_writes_and_reads_are_continued() {
 
 #[test]
 fn reads_end_at_the_end_of_the_file() {
-    let both = Both::new();
-    let file = |disk: &Disk, root: &Path| disk.open(&root.join("f"), Open::Create).unwrap();
+    let both = RealAndSimDisk::new();
+    let file = |disk: &Disk, root: &Path| disk.open(&root.join("f"), OpenMode::Create).unwrap();
     both.same(|d, r| file(d, r).write_all_at(b"0123456789", 0).unwrap());
     for (position, read) in [(0, 4), (8, 2), (10, 0), (1 << 40, 0)] {
         assert_eq!(both.same(|d, r| answer(file(d, r).read_at(&mut [0; 4], position))), Ok(read), "at {position}");
@@ -109,9 +109,9 @@ fn reads_end_at_the_end_of_the_file() {
 
 #[test]
 fn allocating_ahead_keeps_the_length() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     let len = both.same(|disk, root| {
-        let file = disk.open(&root.join("f"), Open::Create).unwrap();
+        let file = disk.open(&root.join("f"), OpenMode::Create).unwrap();
         file.write_all_at(b"abc", 0).unwrap();
         file.allocate_ahead(0, 1 << 20).unwrap();
         file.len().unwrap()
@@ -121,7 +121,7 @@ fn allocating_ahead_keeps_the_length() {
 
 #[test]
 fn a_directory_is_locked_until_the_lock_is_dropped() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     both.same(|disk, root| {
         let held = disk.lock_dir(root).unwrap();
         assert_eq!(disk.lock_dir(root).unwrap_err().kind(), io::ErrorKind::WouldBlock);
@@ -132,12 +132,12 @@ fn a_directory_is_locked_until_the_lock_is_dropped() {
 
 #[test]
 fn a_removed_file_can_be_read_through_open_handles() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     both.same(|disk, root| {
-        let file = Arc::new(disk.open(&root.join("f"), Open::Create).unwrap());
+        let file = Arc::new(disk.open(&root.join("f"), OpenMode::Create).unwrap());
         file.write_all_at(b"abc", 0).unwrap();
         disk.remove_file(&root.join("f")).unwrap();
-        disk.open(&root.join("f"), Open::CreateNew).unwrap().write_all_at(b"new", 0).unwrap();
+        disk.open(&root.join("f"), OpenMode::CreateNew).unwrap().write_all_at(b"new", 0).unwrap();
         let mut buffer = [0; 3];
         file.read_exact_at(&mut buffer, 0).unwrap();
         assert_eq!(&buffer, b"abc");
@@ -146,10 +146,10 @@ fn a_removed_file_can_be_read_through_open_handles() {
 
 #[test]
 fn write_atomic_replaces_what_was_there_and_any_leftover() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     let names = both.same(|disk, root| {
         let path = root.join("checkpoint");
-        disk.open(&root.join("checkpoint.tmp"), Open::Create).unwrap().write_all_at(&[7; 99], 0).unwrap();
+        disk.open(&root.join("checkpoint.tmp"), OpenMode::Create).unwrap().write_all_at(&[7; 99], 0).unwrap();
         disk.write_atomic(&path, b"first").unwrap();
         assert_eq!(disk.read(&path).unwrap(), b"first");
         disk.write_atomic(&path, b"2nd").unwrap();
@@ -161,10 +161,10 @@ fn write_atomic_replaces_what_was_there_and_any_leftover() {
 
 #[test]
 fn a_private_file_can_be_opened_by_its_owner_only() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     both.same(|disk, root| {
         // An interrupted call may have left a file that others can open.
-        disk.open(&root.join("key.tmp"), Open::Create).unwrap().write_all_at(&[7; 99], 0).unwrap();
+        disk.open(&root.join("key.tmp"), OpenMode::Create).unwrap().write_all_at(&[7; 99], 0).unwrap();
         disk.write_private(&root.join("key"), b"first").unwrap();
         disk.write_private(&root.join("key"), b"2nd").unwrap();
         assert_eq!(disk.read(&root.join("key")).unwrap(), b"2nd");
@@ -176,7 +176,7 @@ fn a_private_file_can_be_opened_by_its_owner_only() {
 
 #[test]
 fn both_disks_report_their_free_space() {
-    let both = Both::new();
+    let both = RealAndSimDisk::new();
     both.same(|disk, root| {
         let (available, total) = (disk.available_bytes(root).unwrap(), disk.total_bytes(root).unwrap());
         assert!(0 < available && available <= total, "{available} of {total}");
@@ -186,8 +186,8 @@ fn both_disks_report_their_free_space() {
 
 #[test]
 fn only_a_real_file_has_a_descriptor() {
-    let both = Both::new();
-    let [real, sim] = both.sides.each_ref().map(|(disk, root)| disk.open(&root.join("f"), Open::Create).unwrap());
+    let both = RealAndSimDisk::new();
+    let [real, sim] = both.sides.each_ref().map(|(disk, root)| disk.open(&root.join("f"), OpenMode::Create).unwrap());
     assert!(real.fd().is_some());
     assert!(sim.fd().is_none());
 }
@@ -212,13 +212,13 @@ impl Step {
             Step::CreateDir(path) => disk.create_dir_all(&at(path)),
             Step::Write(path, position, len) => {
                 let bytes: Vec<u8> = (1..=*len).map(|i| i as u8).collect();
-                disk.open(&at(path), Open::Create)?.write_all_at(&bytes, *position)
+                disk.open(&at(path), OpenMode::Create)?.write_all_at(&bytes, *position)
             }
-            Step::SetLen(path, len) => disk.open(&at(path), Open::ReadWrite)?.set_len(*len),
+            Step::SetLen(path, len) => disk.open(&at(path), OpenMode::ReadWrite)?.set_len(*len),
             Step::Rename(from, to) => disk.rename(&at(from), &at(to)),
             Step::RemoveFile(path) => disk.remove_file(&at(path)),
             Step::RemoveDir(path) => disk.remove_dir_all(&at(path)),
-            Step::Sync(path) => disk.open(&at(path), Open::ReadWrite)?.sync_all(),
+            Step::Sync(path) => disk.open(&at(path), OpenMode::ReadWrite)?.sync_all(),
             Step::SyncDir(path) => disk.sync_dir(&at(path)),
             Step::WriteAtomic(path, len) => disk.write_atomic(&at(path), &vec![9; *len]),
         }
@@ -269,7 +269,7 @@ proptest! {
 
     #[test]
     fn random_steps_have_the_same_results_on_both_disks(steps in prop::collection::vec(step(), 1..40)) {
-        let both = Both::new();
+        let both = RealAndSimDisk::new();
         for step in &steps {
             both.same(|disk, root| answer(step.take(disk, root))).ok();
             both.same(content);

@@ -6,31 +6,31 @@ use std::sync::Arc;
 
 use rustix::io::Errno;
 
-use super::operations::{Change, Entry, Inode, Name, NameInDir};
+use super::operations::{FileName, FilesystemChange, Inode, InodeRef, NameInDir};
 
 /// The directories and files of a simulated filesystem at one moment.
 ///
-/// [`Tree::apply`] accepts changes in any order, because after a power failure there may be a name without content or a content
+/// [`DirectoryTree::apply`] accepts changes in any order, because after a power failure there may be a name without content or a content
 /// without a name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tree {
+pub(super) struct DirectoryTree {
     /// The contents of all files. Copies of a tree share each content until one of them changes it.
     contents: BTreeMap<Inode, Arc<Vec<u8>>>,
-    dirs: BTreeMap<Inode, BTreeMap<Name, Entry>>,
+    dirs: BTreeMap<Inode, BTreeMap<FileName, InodeRef>>,
 }
 
-impl Tree {
-    pub(super) const ROOT: Entry = Entry { inode: Inode(0), is_dir: true };
+impl DirectoryTree {
+    pub(super) const ROOT: InodeRef = InodeRef { inode: Inode(0), is_dir: true };
 
     pub(super) fn content(&self, file: Inode) -> &[u8] {
         self.contents.get(&file).map_or(&[], |content| content)
     }
 
-    pub(super) fn entry(&self, place: &NameInDir) -> Option<Entry> {
+    pub(super) fn entry(&self, place: &NameInDir) -> Option<InodeRef> {
         self.dirs.get(&place.dir)?.get(&place.name).copied()
     }
 
-    pub(super) fn entries(&self, dir: Inode) -> impl Iterator<Item = (&Name, Entry)> {
+    pub(super) fn entries(&self, dir: Inode) -> impl Iterator<Item = (&FileName, InodeRef)> {
         self.dirs.get(&dir).into_iter().flatten().map(|(name, entry)| (name, *entry))
     }
 
@@ -54,8 +54,8 @@ impl Tree {
         found
     }
 
-    pub(super) fn lookup(&self, path: &Path) -> Result<Entry, Errno> {
-        let mut entry = Tree::ROOT;
+    pub(super) fn lookup(&self, path: &Path) -> Result<InodeRef, Errno> {
+        let mut entry = DirectoryTree::ROOT;
         for name in names(path) {
             let place = self.place_in(entry, name?)?;
             entry = self.entry(&place).ok_or(Errno::NOENT)?;
@@ -65,7 +65,7 @@ impl Tree {
 
     pub(super) fn lookup_dir(&self, path: &Path) -> Result<Inode, Errno> {
         match self.lookup(path)? {
-            Entry { inode, is_dir: true } => Ok(inode),
+            InodeRef { inode, is_dir: true } => Ok(inode),
             _ => Err(Errno::NOTDIR),
         }
     }
@@ -77,7 +77,7 @@ impl Tree {
         self.place_in(parent, name)
     }
 
-    fn place_in(&self, parent: Entry, name: &str) -> Result<NameInDir, Errno> {
+    fn place_in(&self, parent: InodeRef, name: &str) -> Result<NameInDir, Errno> {
         if !parent.is_dir {
             return Err(Errno::NOTDIR);
         }
@@ -85,7 +85,7 @@ impl Tree {
     }
 
     /// Checks a rename and returns the change that it makes, or `None` if both names refer to the same file.
-    pub(super) fn check_rename(&self, from: &Path, to: &Path) -> Result<Option<Change>, Errno> {
+    pub(super) fn check_rename(&self, from: &Path, to: &Path) -> Result<Option<FilesystemChange>, Errno> {
         let (from, to) = (self.locate(from)?, self.locate(to)?);
         let entry = self.entry(&from).ok_or(Errno::NOENT)?;
         if entry.inode == to.dir || self.is_below(to.dir, entry.inode) {
@@ -96,10 +96,10 @@ impl Tree {
             Some(replaced) => self.check_replace(entry, replaced)?,
             None => {}
         }
-        Ok(Some(Change::Rename { from, to, entry }))
+        Ok(Some(FilesystemChange::Rename { from, to, entry }))
     }
 
-    fn check_replace(&self, entry: Entry, replaced: Entry) -> Result<(), Errno> {
+    fn check_replace(&self, entry: InodeRef, replaced: InodeRef) -> Result<(), Errno> {
         if self.is_below(entry.inode, replaced.inode) {
             return Err(Errno::NOTEMPTY);
         }
@@ -116,24 +116,24 @@ impl Tree {
     }
 
     /// Applies a change to the directories or contents. Ignores missing names that the change expects.
-    pub(super) fn apply(&mut self, change: &Change) {
+    pub(super) fn apply(&mut self, change: &FilesystemChange) {
         match change {
-            Change::Link { place, entry } => self.link(place, *entry),
-            Change::Unlink { place, inode } => self.unlink(place, *inode),
-            Change::Rename { from, to, entry } => {
+            FilesystemChange::Link { place, entry } => self.link(place, *entry),
+            FilesystemChange::Unlink { place, inode } => self.unlink(place, *inode),
+            FilesystemChange::Rename { from, to, entry } => {
                 self.take_name(from, entry.inode);
                 self.link(to, *entry);
             }
-            Change::Write { inode, position, bytes } => self.write(*inode, *position, bytes),
-            Change::SetLen { inode, len } => self.content_mut(*inode).resize(in_memory(*len), 0),
-            Change::Grow { inode, len } => {
+            FilesystemChange::Write { inode, position, bytes } => self.write(*inode, *position, bytes),
+            FilesystemChange::SetLen { inode, len } => self.content_mut(*inode).resize(in_memory(*len), 0),
+            FilesystemChange::Grow { inode, len } => {
                 let content = self.content_mut(*inode);
                 content.resize(content.len().max(in_memory(*len)), 0);
             }
         }
     }
 
-    fn link(&mut self, place: &NameInDir, entry: Entry) {
+    fn link(&mut self, place: &NameInDir, entry: InodeRef) {
         self.dirs.entry(place.dir).or_default().insert(place.name.clone(), entry);
     }
 

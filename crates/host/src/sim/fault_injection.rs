@@ -37,7 +37,7 @@ impl OpKind {
 
 /// The ways in which a call on a simulated disk fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub enum InjectedFailure {
     /// `EIO`: nothing was done. Changes that a failed sync should have covered never become durable, though later syncs succeed.
     Io,
     /// `ENOSPC`: the disk is full, and nothing was done. Changes that a failed sync should have covered never become durable.
@@ -54,17 +54,18 @@ pub enum Failure {
 #[derive(Clone, Copy, Debug)]
 pub struct Fault {
     kind: OpKind,
-    failure: Failure,
+    failure: InjectedFailure,
     after: u64,
     times: u64,
 }
 
 impl Fault {
     /// Returns a fault that makes the next call of this kind fail as `failure` describes.
-    pub fn next(kind: OpKind, failure: Failure) -> Fault {
-        let is_error = matches!(failure, Failure::Io | Failure::NoSpace | Failure::NoDescriptors);
+    pub fn next(kind: OpKind, failure: InjectedFailure) -> Fault {
+        let is_error =
+            matches!(failure, InjectedFailure::Io | InjectedFailure::NoSpace | InjectedFailure::NoDescriptors);
         assert!(is_error || matches!(kind, OpKind::Read | OpKind::Write), "{kind:?} is never {failure:?}");
-        assert!(failure != Failure::Short(0), "a write of nothing is not short");
+        assert!(failure != InjectedFailure::Short(0), "a write of nothing is not short");
         Fault { kind, failure, after: 0, times: 1 }
     }
 
@@ -93,13 +94,13 @@ impl Fault {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Faults {
+pub(super) struct PlannedFaults {
     planned: Vec<Fault>,
     /// The number of calls of each kind that were made on the simulated disk, failed ones included.
     calls: [u64; OpKind::COUNT],
 }
 
-impl Faults {
+impl PlannedFaults {
     pub(super) fn plan(&mut self, fault: Fault) {
         self.planned.push(fault);
     }
@@ -121,11 +122,11 @@ impl Faults {
         self.planned.retain(|fault| fault.times > 0);
         match failure {
             None => Ok(usize::MAX),
-            Some(Failure::Short(bytes)) => Ok(bytes),
-            Some(Failure::Io) => Err(Errno::IO.into()),
-            Some(Failure::NoSpace) => Err(Errno::NOSPC.into()),
-            Some(Failure::NoDescriptors) => Err(Errno::MFILE.into()),
-            Some(Failure::Interrupted) => Err(Errno::INTR.into()),
+            Some(InjectedFailure::Short(bytes)) => Ok(bytes),
+            Some(InjectedFailure::Io) => Err(Errno::IO.into()),
+            Some(InjectedFailure::NoSpace) => Err(Errno::NOSPC.into()),
+            Some(InjectedFailure::NoDescriptors) => Err(Errno::MFILE.into()),
+            Some(InjectedFailure::Interrupted) => Err(Errno::INTR.into()),
         }
     }
 }

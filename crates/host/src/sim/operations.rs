@@ -7,26 +7,26 @@ use std::sync::Arc;
 pub(super) struct Inode(pub(super) u64);
 
 /// The name of a file or directory within its directory: one part of a path.
-pub(super) type Name = Arc<str>;
+pub(super) type FileName = Arc<str>;
 
 /// A directory, and the name of one file or directory in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct NameInDir {
     pub(super) dir: Inode,
-    pub(super) name: Name,
+    pub(super) name: FileName,
 }
 
 /// The file or directory that a name refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct InodeRef {
     pub(super) inode: Inode,
     pub(super) is_dir: bool,
 }
 
 /// One recorded operation on a simulated filesystem.
 #[derive(Clone, Debug)]
-pub(super) enum Op {
-    Change(Change),
+pub(super) enum DiskOperation {
+    Change(FilesystemChange),
     /// Makes the pending changes of this file or directory durable.
     Sync(Inode),
     /// Fails to sync this file or directory. Its pending changes never become durable, though they can still be read.
@@ -39,10 +39,10 @@ pub(super) enum Op {
 
 /// A change of a simulated filesystem. Programs see it at once, and a later sync makes it durable.
 #[derive(Clone, Debug)]
-pub(super) enum Change {
+pub(super) enum FilesystemChange {
     Link {
         place: NameInDir,
-        entry: Entry,
+        entry: InodeRef,
     },
     Unlink {
         place: NameInDir,
@@ -51,7 +51,7 @@ pub(super) enum Change {
     Rename {
         from: NameInDir,
         to: NameInDir,
-        entry: Entry,
+        entry: InodeRef,
     },
     Write {
         inode: Inode,
@@ -69,27 +69,30 @@ pub(super) enum Change {
     },
 }
 
-impl Change {
+impl FilesystemChange {
     /// Returns whether the change concerns the names of files or directories, not contents.
     pub(super) fn is_naming(&self) -> bool {
-        matches!(self, Change::Link { .. } | Change::Unlink { .. } | Change::Rename { .. })
+        matches!(
+            self,
+            FilesystemChange::Link { .. } | FilesystemChange::Unlink { .. } | FilesystemChange::Rename { .. }
+        )
     }
 
     /// Returns whether the change concerns the content of the file `inode`, or the names in the directory `inode`.
     pub(super) fn is_in(&self, inode: Inode) -> bool {
         match self {
-            Change::Link { place, .. } | Change::Unlink { place, .. } => place.dir == inode,
-            Change::Rename { from, to, .. } => from.dir == inode || to.dir == inode,
-            Change::Write { inode: changed, .. }
-            | Change::SetLen { inode: changed, .. }
-            | Change::Grow { inode: changed, .. } => *changed == inode,
+            FilesystemChange::Link { place, .. } | FilesystemChange::Unlink { place, .. } => place.dir == inode,
+            FilesystemChange::Rename { from, to, .. } => from.dir == inode || to.dir == inode,
+            FilesystemChange::Write { inode: changed, .. }
+            | FilesystemChange::SetLen { inode: changed, .. }
+            | FilesystemChange::Grow { inode: changed, .. } => *changed == inode,
         }
     }
 
     /// Returns whether the change gives a name, the first or a new one, to the file or directory `inode`.
     pub(super) fn names(&self, inode: Inode) -> bool {
         match self {
-            Change::Link { entry, .. } | Change::Rename { entry, .. } => entry.inode == inode,
+            FilesystemChange::Link { entry, .. } | FilesystemChange::Rename { entry, .. } => entry.inode == inode,
             _ => false,
         }
     }

@@ -1,8 +1,8 @@
 //! The simulated page cache: the visible state, the durable state, and the changes in between.
 
-use super::directory_tree::Tree;
-use super::operations::{Change, Inode, Op};
-use super::surviving_changes::Subset;
+use super::directory_tree::DirectoryTree;
+use super::operations::{DiskOperation, FilesystemChange, Inode};
+use super::surviving_changes::SurvivingChanges;
 
 /// The guarantees that a simulated disk gives after a power failure, besides keeping synced contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,29 +16,36 @@ pub enum CrashModel {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Cache {
+pub(super) struct PageCache {
     model: CrashModel,
-    visible: Tree,
-    durable: Tree,
-    pending: Vec<Change>,
+    visible: DirectoryTree,
+    durable: DirectoryTree,
+    pending: Vec<FilesystemChange>,
     next_inode: u64,
     /// The number of power failures of this disk so far. It identifies the page cache.
     boots: u64,
 }
 
-impl Cache {
-    pub(super) fn new(model: CrashModel) -> Cache {
-        let Inode(root) = Tree::ROOT.inode;
+impl PageCache {
+    pub(super) fn new(model: CrashModel) -> PageCache {
+        let Inode(root) = DirectoryTree::ROOT.inode;
         let next_inode = root + 1;
-        Cache { model, visible: Tree::default(), durable: Tree::default(), pending: Vec::new(), next_inode, boots: 0 }
+        PageCache {
+            model,
+            visible: DirectoryTree::default(),
+            durable: DirectoryTree::default(),
+            pending: Vec::new(),
+            next_inode,
+            boots: 0,
+        }
     }
 
-    pub(super) fn visible(&self) -> &Tree {
+    pub(super) fn visible(&self) -> &DirectoryTree {
         &self.visible
     }
 
     /// Returns the changes of the simulated disk that no sync has covered, the oldest first.
-    pub(super) fn pending(&self) -> &[Change] {
+    pub(super) fn pending(&self) -> &[FilesystemChange] {
         &self.pending
     }
 
@@ -51,25 +58,25 @@ impl Cache {
         self.boots
     }
 
-    pub(super) fn apply(&mut self, op: &Op) {
+    pub(super) fn apply(&mut self, op: &DiskOperation) {
         match op {
-            Op::Change(change) => self.change(change),
-            Op::Sync(inode) => {
+            DiskOperation::Change(change) => self.change(change),
+            DiskOperation::Sync(inode) => {
                 let covered = self.take_covered(*inode);
                 covered.iter().for_each(|change| self.durable.apply(change));
             }
             // Linux marks the pages as clean after a failed write-back, so no later sync writes them.
-            Op::FailedSync(inode) => drop(self.take_covered(*inode)),
-            Op::SyncAll => {
+            DiskOperation::FailedSync(inode) => drop(self.take_covered(*inode)),
+            DiskOperation::SyncAll => {
                 let covered = std::mem::take(&mut self.pending);
                 covered.iter().for_each(|change| self.durable.apply(change));
             }
-            Op::FailedSyncAll => self.pending.clear(),
+            DiskOperation::FailedSyncAll => self.pending.clear(),
         }
     }
 
-    fn change(&mut self, change: &Change) {
-        if let Change::Link { entry, .. } = change {
+    fn change(&mut self, change: &FilesystemChange) {
+        if let FilesystemChange::Link { entry, .. } = change {
             self.next_inode = self.next_inode.max(entry.inode.0 + 1);
         }
         self.visible.apply(change);
@@ -77,7 +84,7 @@ impl Cache {
     }
 
     /// Removes and returns the pending changes that a sync of `inode` makes durable.
-    fn take_covered(&mut self, inode: Inode) -> Vec<Change> {
+    fn take_covered(&mut self, inode: Inode) -> Vec<FilesystemChange> {
         let journal_end = self.journal_end(inode);
         let mut index = 0;
         let covered = self.pending.extract_if(.., |change| {
@@ -91,17 +98,17 @@ impl Cache {
     /// `inode`. With ext4's journal, a sync of `inode` makes all name changes among them durable. Returns 0 for
     /// [`CrashModel::Posix`], which has no journal.
     fn journal_end(&self, inode: Inode) -> usize {
-        let concerns = |change: &Change| change.is_naming() && (change.is_in(inode) || change.names(inode));
+        let concerns = |change: &FilesystemChange| change.is_naming() && (change.is_in(inode) || change.names(inode));
         match self.model {
             CrashModel::Posix => 0,
             CrashModel::Ext4 => self.pending.iter().rposition(concerns).map_or(0, |last| last + 1),
         }
     }
 
-    pub(super) fn power_failure(&self, subset: Subset) -> Cache {
+    pub(super) fn power_failure(&self, subset: SurvivingChanges) -> PageCache {
         let mut tree = self.durable.clone();
         let in_order = self.model == CrashModel::Ext4;
         subset.survivors(&self.pending, in_order).iter().for_each(|change| tree.apply(change));
-        Cache { visible: tree.clone(), durable: tree, pending: Vec::new(), boots: self.boots + 1, ..*self }
+        PageCache { visible: tree.clone(), durable: tree, pending: Vec::new(), boots: self.boots + 1, ..*self }
     }
 }

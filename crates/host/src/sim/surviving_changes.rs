@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::operations::{Change, Inode};
+use super::operations::{FilesystemChange, Inode};
 use crate::Rng;
 
 /// The choice of the changes that survive a power failure, out of those that no sync has covered. They are numbered from 0, the
@@ -10,7 +10,7 @@ use crate::Rng;
 ///
 /// With [`super::CrashModel::Ext4`] a lost name change takes all later ones with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Subset {
+pub enum SurvivingChanges {
     /// No pending change survives the power failure.
     None,
     /// All pending changes survive the power failure.
@@ -24,16 +24,16 @@ pub enum Subset {
     Random(u64),
 }
 
-impl Subset {
-    pub(super) fn menu(pending: usize, random: u64) -> impl Iterator<Item = Subset> + use<> {
-        let both = [Subset::None, Subset::All].into_iter();
-        let singles = (0..pending).flat_map(|index| [Subset::Only(index), Subset::AllBut(index)]);
-        both.chain(singles).chain((0..random).map(Subset::Random))
+impl SurvivingChanges {
+    pub(super) fn menu(pending: usize, random: u64) -> impl Iterator<Item = SurvivingChanges> + use<> {
+        let both = [SurvivingChanges::None, SurvivingChanges::All].into_iter();
+        let singles = (0..pending).flat_map(|index| [SurvivingChanges::Only(index), SurvivingChanges::AllBut(index)]);
+        both.chain(singles).chain((0..random).map(SurvivingChanges::Random))
     }
 
     /// Returns those of the `pending` changes that survive the power failure. If `in_order` is `true`, a lost name change takes
     /// all later name changes with it.
-    pub(super) fn survivors(self, pending: &[Change], in_order: bool) -> Vec<Change> {
+    pub(super) fn survivors(self, pending: &[FilesystemChange], in_order: bool) -> Vec<FilesystemChange> {
         let rule = SurvivalRule::new(self);
         let mut naming_lost = false;
         let mut survivors = Vec::new();
@@ -60,30 +60,30 @@ enum Survival {
 }
 
 struct SurvivalRule {
-    subset: Subset,
+    subset: SurvivingChanges,
     rng: Rng,
 }
 
 impl SurvivalRule {
-    fn new(subset: Subset) -> SurvivalRule {
-        let seed = if let Subset::Random(seed) = subset { seed } else { 0 };
+    fn new(subset: SurvivingChanges) -> SurvivalRule {
+        let seed = if let SurvivingChanges::Random(seed) = subset { seed } else { 0 };
         SurvivalRule { subset, rng: Rng::seeded(seed) }
     }
 
-    fn survival_of(&self, index: usize, change: &Change) -> Survival {
+    fn survival_of(&self, index: usize, change: &FilesystemChange) -> Survival {
         let whole = match self.subset {
-            Subset::None => false,
-            Subset::All => true,
-            Subset::Only(only) => index == only,
-            Subset::AllBut(lost) => index != lost,
-            Subset::Random(_) => return self.random_survival(change),
+            SurvivingChanges::None => false,
+            SurvivingChanges::All => true,
+            SurvivingChanges::Only(only) => index == only,
+            SurvivingChanges::AllBut(lost) => index != lost,
+            SurvivingChanges::Random(_) => return self.random_survival(change),
         };
         if whole { Survival::Whole } else { Survival::Lost }
     }
 
     /// Chooses at random how much of `change` survives. Half of the writes that are not lost survive as a whole.
-    fn random_survival(&self, change: &Change) -> Survival {
-        let is_write = matches!(change, Change::Write { .. });
+    fn random_survival(&self, change: &FilesystemChange) -> Survival {
+        let is_write = matches!(change, FilesystemChange::Write { .. });
         match self.rng.below(if is_write { 9 } else { 6 }) {
             0..3 => Survival::Lost,
             3..6 => Survival::Whole,
@@ -93,12 +93,12 @@ impl SurvivalRule {
         }
     }
 
-    fn keep(&self, change: &Change, survival: Survival, survivors: &mut Vec<Change>) {
+    fn keep(&self, change: &FilesystemChange, survival: Survival, survivors: &mut Vec<FilesystemChange>) {
         match (survival, change) {
             (Survival::Lost, _) => {}
             (Survival::Whole, _) => survivors.push(change.clone()),
-            (_, Change::Write { inode, position, bytes }) => {
-                let write = Write { inode: *inode, position: *position, bytes };
+            (_, FilesystemChange::Write { inode, position, bytes }) => {
+                let write = TornWrite { inode: *inode, position: *position, bytes };
                 match survival {
                     Survival::Cut => survivors.push(write.part(0, self.rng.below(bytes.len() as u64) as usize)),
                     Survival::Sectors => self.keep_sectors(write, survivors),
@@ -109,7 +109,7 @@ impl SurvivalRule {
         }
     }
 
-    fn keep_sectors(&self, write: Write<'_>, survivors: &mut Vec<Change>) {
+    fn keep_sectors(&self, write: TornWrite<'_>, survivors: &mut Vec<FilesystemChange>) {
         if self.rng.below(2) == 0 {
             survivors.push(write.grow());
         }
@@ -131,19 +131,19 @@ const SECTOR_BYTES: usize = 512;
 
 /// A write of which a power failure may keep only a part.
 #[derive(Clone, Copy)]
-struct Write<'a> {
+struct TornWrite<'a> {
     inode: Inode,
     position: u64,
     bytes: &'a [u8],
 }
 
-impl Write<'_> {
-    fn part(self, start: usize, end: usize) -> Change {
+impl TornWrite<'_> {
+    fn part(self, start: usize, end: usize) -> FilesystemChange {
         let bytes = Arc::from(&self.bytes[start..end]);
-        Change::Write { inode: self.inode, position: self.position + start as u64, bytes }
+        FilesystemChange::Write { inode: self.inode, position: self.position + start as u64, bytes }
     }
 
-    fn grow(self) -> Change {
-        Change::Grow { inode: self.inode, len: self.position + self.bytes.len() as u64 }
+    fn grow(self) -> FilesystemChange {
+        FilesystemChange::Grow { inode: self.inode, len: self.position + self.bytes.len() as u64 }
     }
 }

@@ -15,7 +15,7 @@ fn disk(model: CrashModel) -> (SimDisk, Disk) {
 }
 
 fn create(disk: &Disk, path: &str) -> File {
-    disk.open(Path::new(path), Open::CreateNew).unwrap()
+    disk.open(Path::new(path), OpenMode::CreateNew).unwrap()
 }
 
 /// Creates a file whose name and content `durable` survive a power failure.
@@ -46,7 +46,7 @@ fn a_process_crash_keeps_the_page_cache_and_drops_the_locks() {
     let crashed = sim.fork_after_process_crash();
     assert_eq!(content(crashed.clone(), LOG).as_deref(), Some(b"unsynced".as_slice()));
     Disk::sim(crashed.clone()).lock_dir(Path::new("/")).unwrap();
-    assert_eq!(content(crashed.power_failure(Subset::None), LOG), None, "it is still only in the page cache");
+    assert_eq!(content(crashed.power_failure(SurvivingChanges::None), LOG), None, "it is still only in the page cache");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn what_is_synced_survives_every_power_failure() {
 fn a_copy_after_a_crash_is_independent_of_the_original() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"old");
-    let crashed = sim.power_failure(Subset::All);
+    let crashed = sim.power_failure(SurvivingChanges::All);
     file.write_all_at(b"new", 0).unwrap();
     assert_eq!(content(crashed, LOG).as_deref(), Some(b"old".as_slice()));
 }
@@ -132,7 +132,7 @@ fn a_rename_is_whole_or_not_there() {
         assert_eq!(a.xor(b).as_deref(), Some(b"moved".as_slice()));
     }
     disk.sync_dir(Path::new("/")).unwrap();
-    assert_eq!(content(sim.power_failure(Subset::None), "/a"), None);
+    assert_eq!(content(sim.power_failure(SurvivingChanges::None), "/a"), None);
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn syncing_a_directory_does_not_sync_its_name_in_the_parent() {
         disk.create_dir_all(Path::new("/a/b")).unwrap();
         disk.sync_dir(Path::new("/a/b")).unwrap();
         disk.sync_dir(Path::new("/a")).unwrap();
-        let gone = !Disk::sim(sim.power_failure(Subset::None)).exists(Path::new("/a")).unwrap();
+        let gone = !Disk::sim(sim.power_failure(SurvivingChanges::None)).exists(Path::new("/a")).unwrap();
         assert_eq!(gone, may_be_gone, "{model:?}");
     }
 }
@@ -199,7 +199,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"old");
     file.write_all_at(b"new", 0).unwrap();
-    sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     assert_eq!(file.sync_data().unwrap_err().raw_os_error(), Some(libc::EIO));
     file.sync_data().unwrap();
     assert_eq!(content(sim.clone(), LOG).as_deref(), Some(b"new".as_slice()));
@@ -210,7 +210,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
 fn a_fault_makes_exactly_the_planned_calls_fail() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = create(&disk, LOG);
-    sim.inject(Fault::next(OpKind::Write, Failure::NoSpace).after(1).times(2));
+    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace).after(1).times(2));
     let verdicts = [(); 4].map(|()| file.write_all_at(b"x", 0).map_err(|error| error.kind()));
     assert_eq!(verdicts, [Ok(()), Err(io::ErrorKind::StorageFull), Err(io::ErrorKind::StorageFull), Ok(())]);
 }
@@ -219,7 +219,7 @@ fn a_fault_makes_exactly_the_planned_calls_fail() {
 fn every_kind_of_call_can_fail_without_any_effect() {
     type Call = fn(&Disk, &File) -> io::Result<()>;
     let calls: [(OpKind, Call); 11] = [
-        (OpKind::Open, |disk, _| disk.open(Path::new("/new"), Open::CreateNew).map(drop)),
+        (OpKind::Open, |disk, _| disk.open(Path::new("/new"), OpenMode::CreateNew).map(drop)),
         (OpKind::Read, |_, file| file.read_at(&mut [0], 0).map(drop)),
         (OpKind::Write, |_, file| file.write_all_at(b"y", 0)),
         (OpKind::SetLen, |_, file| file.set_len(0)),
@@ -234,7 +234,7 @@ fn every_kind_of_call_can_fail_without_any_effect() {
     for (kind, call) in calls {
         let (sim, disk) = disk(CrashModel::Posix);
         let file = durable_file(&disk, LOG, b"x");
-        sim.inject(Fault::next(kind, Failure::Io));
+        sim.inject(Fault::next(kind, InjectedFailure::Io));
         let failed = call(&disk, &file).map_err(|error| error.raw_os_error());
         assert_eq!(failed, Err(Some(libc::EIO)), "{kind:?}");
         let names: Vec<_> = disk.read_dir(Path::new("/")).unwrap().into_iter().map(|entry| entry.name).collect();
@@ -279,7 +279,7 @@ fn a_seed_decides_a_power_failure() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"");
     (0..32_u8).for_each(|byte| file.write_all_at(&[byte; 700], u64::from(byte) * 700).unwrap());
-    let cut = |seed| content(sim.power_failure(Subset::Random(seed)), LOG);
+    let cut = |seed| content(sim.power_failure(SurvivingChanges::Random(seed)), LOG);
     assert_eq!(cut(1), cut(1));
     assert_ne!(cut(1), cut(2));
 }
@@ -314,7 +314,7 @@ fn a_failed_sync_of_the_filesystem_loses_all_pending_changes() {
         disk.create_dir_all(Path::new("/dir")).unwrap();
         create(&disk, "/dir/f").write_all_at(b"abc", 0).unwrap();
         if fails {
-            sim.inject(Fault::next(OpKind::SyncFilesystem, Failure::Io));
+            sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::Io));
         }
         assert_eq!(disk.open_filesystem(Path::new("/dir")).unwrap().sync().is_err(), fails);
         disk.open_filesystem(Path::new("/")).unwrap().sync().unwrap();
@@ -330,14 +330,14 @@ fn only_a_power_failure_changes_the_identity_of_the_page_cache() {
     let before = disk.cache_identity(Path::new("/")).unwrap();
     assert_eq!(identity(sim.fork_after_process_crash()), before);
     assert_eq!(identity(sim.state_after(0)), before);
-    assert_ne!(identity(sim.power_failure(Subset::All)), before);
+    assert_ne!(identity(sim.power_failure(SurvivingChanges::All)), before);
 }
 
 #[test]
 fn a_full_disk_writes_what_fits_and_then_refuses_until_there_is_room() {
     let sim = SimDisk::new();
     let disk = Disk::sim(sim.clone());
-    let file = disk.open(Path::new("/a"), Open::CreateNew).unwrap();
+    let file = disk.open(Path::new("/a"), OpenMode::CreateNew).unwrap();
     sim.set_capacity(10);
     file.allocate_ahead(0, 4).unwrap();
     assert_eq!(disk.available_bytes(Path::new("/")).unwrap(), 6, "a reservation is taken");
@@ -345,9 +345,9 @@ fn a_full_disk_writes_what_fits_and_then_refuses_until_there_is_room() {
     assert!(full(file.allocate_ahead(0, 11).map(drop)) && full(file.write_all_at(&[1; 12], 0)));
     assert_eq!(file.len().unwrap(), 10, "the part that fits is written");
     file.write_all_at(&[2; 10], 0).unwrap();
-    assert!(full(disk.open(Path::new("/b"), Open::CreateNew).map(drop)));
+    assert!(full(disk.open(Path::new("/b"), OpenMode::CreateNew).map(drop)));
     file.set_len(3).unwrap();
-    disk.open(Path::new("/b"), Open::CreateNew).unwrap().write_all_at(&[3; 7], 0).unwrap();
+    disk.open(Path::new("/b"), OpenMode::CreateNew).unwrap().write_all_at(&[3; 7], 0).unwrap();
     disk.remove_file(Path::new("/a")).unwrap();
     assert_eq!(disk.available_bytes(Path::new("/")).unwrap(), 3);
 }

@@ -2,7 +2,7 @@
 
 /// The way in which a record violates the record format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Malformed {
+pub enum MalformedRecord {
     /// The available bytes end within the record.
     #[error("it ends early")]
     Truncated,

@@ -7,9 +7,9 @@
 //! ```
 
 use super::header::BatchHeader;
-use super::malformed_record::Malformed;
-use super::varint::Cursor;
-use crate::codec::{CodecError, Compression, Limits, decompress};
+use super::malformed_record::MalformedRecord;
+use super::varint::ByteCursor;
+use crate::codec::{CodecError, Compression, DecompressionLimits, decompress};
 use crate::ids::{Offset, Timestamp};
 
 /// A record. It borrows from its batch, or from the buffer that the batch was decompressed into.
@@ -39,7 +39,7 @@ pub struct Header<'a> {
 /// An iterator over the records of a batch. It ends after the first error.
 #[derive(Clone, Debug)]
 pub struct Records<'a> {
-    cursor: Cursor<'a>,
+    cursor: ByteCursor<'a>,
     base_offset: Offset,
     base_timestamp: Timestamp,
     /// The timestamp of all records in the batch, if the batch uses the time of the append.
@@ -49,10 +49,10 @@ pub struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub(crate) fn open(
+    pub(crate) fn decompress(
         header: &BatchHeader,
         body: &'a [u8],
-        limits: &Limits,
+        limits: &DecompressionLimits,
         scratch: &'a mut Vec<u8>,
     ) -> Result<Records<'a>, RecordError> {
         let body = match header.attributes.compression() {
@@ -69,7 +69,7 @@ impl<'a> Records<'a> {
     /// Returns an iterator over the decompressed records in `body`, which belong to a batch with this header.
     pub(crate) fn over(header: &BatchHeader, body: &'a [u8]) -> Records<'a> {
         Records {
-            cursor: Cursor::new(body),
+            cursor: ByteCursor::new(body),
             base_offset: header.base_offset,
             base_timestamp: header.base_timestamp,
             append_time: header.attributes.is_log_append_time().then_some(header.max_timestamp),
@@ -78,10 +78,10 @@ impl<'a> Records<'a> {
         }
     }
 
-    fn read(&mut self) -> Result<Record<'a>, Malformed> {
-        let fields = Fields::read(&mut self.cursor)?;
+    fn read(&mut self) -> Result<Record<'a>, MalformedRecord> {
+        let fields = RecordFields::read(&mut self.cursor)?;
         if self.index + 1 == self.count && !self.cursor.is_empty() {
-            return Err(Malformed::TrailingBytes);
+            return Err(MalformedRecord::TrailingBytes);
         }
         // Producers subtract with wrap-around too, so this restores every timestamp.
         let own_time = Timestamp(self.base_timestamp.0.wrapping_add(fields.timestamp_delta));
@@ -119,12 +119,12 @@ pub struct Headers<'a> {
 impl<'a> Headers<'a> {
     /// Checks that `bytes` consists of `count` headers, and returns an iterator over them.
     #[inline]
-    pub(crate) fn check(count: i32, bytes: &'a [u8]) -> Result<Headers<'a>, Malformed> {
-        let count = u32::try_from(count).map_err(|_| Malformed::HeaderCount)?;
+    pub(crate) fn check(count: i32, bytes: &'a [u8]) -> Result<Headers<'a>, MalformedRecord> {
+        let count = u32::try_from(count).map_err(|_| MalformedRecord::HeaderCount)?;
         if count != 0 {
             check_headers(count, bytes)?;
         } else if !bytes.is_empty() {
-            return Err(Malformed::TrailingBytes);
+            return Err(MalformedRecord::TrailingBytes);
         }
         Ok(Headers { count, bytes })
     }
@@ -135,7 +135,7 @@ impl<'a> Iterator for Headers<'a> {
 
     fn next(&mut self) -> Option<Header<'a>> {
         self.count = self.count.checked_sub(1)?;
-        let mut cursor = Cursor::new(self.bytes);
+        let mut cursor = ByteCursor::new(self.bytes);
         let header = read_header(&mut cursor).ok()?;
         self.bytes = cursor.remaining();
         Some(header)
@@ -157,7 +157,7 @@ pub enum RecordError {
         /// The index in the batch of the malformed record, from 0.
         index: i32,
         /// The way in which the record violates the format.
-        reason: Malformed,
+        reason: MalformedRecord,
     },
     /// The attributes of the batch contain the id of an unknown codec.
     #[error("unknown compression codec {id}")]
@@ -171,7 +171,7 @@ pub enum RecordError {
 }
 
 /// The decoded fields of a record. Its offset and timestamp are relative to those in the batch header.
-pub(crate) struct Fields<'a> {
+pub(crate) struct RecordFields<'a> {
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
     pub(crate) key: Option<&'a [u8]>,
@@ -179,17 +179,17 @@ pub(crate) struct Fields<'a> {
     pub(crate) headers: Headers<'a>,
 }
 
-impl<'a> Fields<'a> {
+impl<'a> RecordFields<'a> {
     /// Reads one record and moves `cursor` to the next. The fields must fill the length of the record exactly.
     ///
     /// Always inlined, so that the compiler can drop the fields that the caller does not use.
     #[inline(always)]
-    pub(crate) fn read(cursor: &mut Cursor<'a>) -> Result<Fields<'a>, Malformed> {
-        let len = usize::try_from(cursor.varint()?).map_err(|_| Malformed::NegativeLength)?;
-        let mut record = Cursor::new(cursor.take(len)?);
+    pub(crate) fn read(cursor: &mut ByteCursor<'a>) -> Result<RecordFields<'a>, MalformedRecord> {
+        let len = usize::try_from(cursor.varint()?).map_err(|_| MalformedRecord::NegativeLength)?;
+        let mut record = ByteCursor::new(cursor.take(len)?);
         // The attributes of a record have no meaning yet.
         record.byte()?;
-        Ok(Fields {
+        Ok(RecordFields {
             timestamp_delta: record.varlong()?,
             offset_delta: record.varint()?,
             key: record.nullable_bytes()?,
@@ -202,19 +202,19 @@ impl<'a> Fields<'a> {
 /// Checks that `bytes` consists of `count` headers. Each has two lengths, so the number of bytes limits `count` before any is
 /// read.
 #[inline(never)]
-fn check_headers(count: u32, bytes: &[u8]) -> Result<(), Malformed> {
+fn check_headers(count: u32, bytes: &[u8]) -> Result<(), MalformedRecord> {
     if count as usize > bytes.len() / 2 {
-        return Err(Malformed::HeaderCount);
+        return Err(MalformedRecord::HeaderCount);
     }
-    let mut cursor = Cursor::new(bytes);
+    let mut cursor = ByteCursor::new(bytes);
     for _ in 0..count {
         read_header(&mut cursor)?;
     }
-    if cursor.is_empty() { Ok(()) } else { Err(Malformed::TrailingBytes) }
+    if cursor.is_empty() { Ok(()) } else { Err(MalformedRecord::TrailingBytes) }
 }
 
-fn read_header<'a>(cursor: &mut Cursor<'a>) -> Result<Header<'a>, Malformed> {
-    let key = cursor.nullable_bytes()?.ok_or(Malformed::NegativeLength)?;
+fn read_header<'a>(cursor: &mut ByteCursor<'a>) -> Result<Header<'a>, MalformedRecord> {
+    let key = cursor.nullable_bytes()?.ok_or(MalformedRecord::NegativeLength)?;
     Ok(Header { key, value: cursor.nullable_bytes()? })
 }
 

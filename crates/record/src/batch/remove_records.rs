@@ -6,10 +6,10 @@
 
 use super::Batch;
 use super::header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD};
-use super::malformed_record::Malformed;
+use super::malformed_record::MalformedRecord;
 use super::records::{RecordError, Records};
-use super::varint::{Cursor, put_varint, varint_len};
-use crate::codec::{Compression, Limits, compress, decompress};
+use super::varint::{ByteCursor, put_varint, varint_len};
+use crate::codec::{Compression, DecompressionLimits, compress, decompress};
 use crate::crc::crc32c;
 use crate::ids::Timestamp;
 
@@ -26,9 +26,9 @@ impl<'a> StoredRecords<'a> {
     ///
     /// # Errors
     /// The codec is unknown, or the records can't be decompressed within `limits`.
-    pub fn open(
+    pub fn decompress(
         batch: &Batch<'a>,
-        limits: &Limits,
+        limits: &DecompressionLimits,
         scratch: &'a mut Vec<u8>,
     ) -> Result<StoredRecords<'a>, RecordError> {
         let header = *batch.header();
@@ -62,7 +62,7 @@ impl<'a> StoredRecords<'a> {
         let header = &self.header;
         let base_timestamp = delete_horizon.unwrap_or(header.base_timestamp);
         let mut records = Vec::with_capacity(self.body.len());
-        let (mut cursor, mut record_count, mut largest) = (Cursor::new(self.body), 0, None);
+        let (mut cursor, mut record_count, mut largest) = (ByteCursor::new(self.body), 0, None);
         for (index, keeps) in (0..).zip(keeps) {
             let record = RawRecord::read(&mut cursor).map_err(|reason| RecordError::Malformed { index, reason })?;
             if *keeps {
@@ -115,10 +115,10 @@ struct RawRecord<'a> {
 }
 
 impl<'a> RawRecord<'a> {
-    fn read(cursor: &mut Cursor<'a>) -> Result<RawRecord<'a>, Malformed> {
+    fn read(cursor: &mut ByteCursor<'a>) -> Result<RawRecord<'a>, MalformedRecord> {
         let from_here = cursor.remaining();
-        let len = usize::try_from(cursor.varint()?).map_err(|_| Malformed::NegativeLength)?;
-        let mut fields = Cursor::new(cursor.take(len)?);
+        let len = usize::try_from(cursor.varint()?).map_err(|_| MalformedRecord::NegativeLength)?;
+        let mut fields = ByteCursor::new(cursor.take(len)?);
         let bytes = &from_here[..from_here.len() - cursor.remaining().len()];
         let (attributes, timestamp_delta) = (fields.byte()?, fields.varlong()?);
         Ok(RawRecord { bytes, attributes, timestamp_delta, rest: fields.remaining() })

@@ -4,7 +4,7 @@
 
 use super::Batch;
 use super::builder::BatchBuilder;
-use crate::codec::{Compression, Limits};
+use crate::codec::{Compression, DecompressionLimits};
 use crate::ids::{ProducerEpoch, ProducerId, Timestamp};
 
 /// The two ways in which a transaction ends.
@@ -30,7 +30,8 @@ const ABORT: i16 = 0;
 const COMMIT: i16 = 1;
 
 /// The limits for reading a control batch, which is never compressed.
-const LIMITS: Limits = Limits { max_decompressed_bytes: 1 << 10, max_ratio: 1, ratio_free_bytes: 1 << 10 };
+const LIMITS: DecompressionLimits =
+    DecompressionLimits { max_decompressed_bytes: 1 << 10, max_ratio: 1, ratio_free_bytes: 1 << 10 };
 
 impl TransactionMarker {
     /// Returns the control batch that ends the transaction of the producer `id` in `epoch`.

@@ -1,17 +1,17 @@
 //! Varints in zigzag encoding, like `sint32` and `sint64` of Protocol Buffers, and the cursor that reads records.
 
-use super::malformed_record::Malformed;
+use super::malformed_record::MalformedRecord;
 
 /// The unread bytes of a record or of a batch, from which numbers and keys are read.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Cursor<'a> {
+pub(crate) struct ByteCursor<'a> {
     bytes: &'a [u8],
 }
 
-impl<'a> Cursor<'a> {
+impl<'a> ByteCursor<'a> {
     #[inline]
-    pub(crate) fn new(bytes: &'a [u8]) -> Cursor<'a> {
-        Cursor { bytes }
+    pub(crate) fn new(bytes: &'a [u8]) -> ByteCursor<'a> {
+        ByteCursor { bytes }
     }
 
     #[inline]
@@ -25,22 +25,22 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline]
-    pub(crate) fn byte(&mut self) -> Result<u8, Malformed> {
-        let (&byte, rest) = self.bytes.split_first().ok_or(Malformed::Truncated)?;
+    pub(crate) fn byte(&mut self) -> Result<u8, MalformedRecord> {
+        let (&byte, rest) = self.bytes.split_first().ok_or(MalformedRecord::Truncated)?;
         self.bytes = rest;
         Ok(byte)
     }
 
     #[inline]
-    pub(crate) fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
-        let (taken, rest) = self.bytes.split_at_checked(len).ok_or(Malformed::Truncated)?;
+    pub(crate) fn take(&mut self, len: usize) -> Result<&'a [u8], MalformedRecord> {
+        let (taken, rest) = self.bytes.split_at_checked(len).ok_or(MalformedRecord::Truncated)?;
         self.bytes = rest;
         Ok(taken)
     }
 
     /// Reads a varint of at most five bytes as an `i32`.
     #[inline]
-    pub(crate) fn varint(&mut self) -> Result<i32, Malformed> {
+    pub(crate) fn varint(&mut self) -> Result<i32, MalformedRecord> {
         let first = self.byte()?;
         if first < 0x80 {
             return Ok(unzigzag(u64::from(first)) as i32);
@@ -50,7 +50,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads a varint of at most ten bytes as an `i64`.
     #[inline]
-    pub(crate) fn varlong(&mut self) -> Result<i64, Malformed> {
+    pub(crate) fn varlong(&mut self) -> Result<i64, MalformedRecord> {
         let first = self.byte()?;
         if first < 0x80 {
             return Ok(unzigzag(u64::from(first)));
@@ -60,10 +60,10 @@ impl<'a> Cursor<'a> {
 
     /// Reads a length and as many bytes. Returns `None` for the length -1, which stands for null.
     #[inline]
-    pub(crate) fn nullable_bytes(&mut self) -> Result<Option<&'a [u8]>, Malformed> {
+    pub(crate) fn nullable_bytes(&mut self) -> Result<Option<&'a [u8]>, MalformedRecord> {
         match self.varint()? {
             -1 => Ok(None),
-            len => self.take(usize::try_from(len).map_err(|_| Malformed::NegativeLength)?).map(Some),
+            len => self.take(usize::try_from(len).map_err(|_| MalformedRecord::NegativeLength)?).map(Some),
         }
     }
 
@@ -71,21 +71,21 @@ impl<'a> Cursor<'a> {
     ///
     /// Always inlined: a call would need the cursor in memory, which costs a sixth more instructions for each record.
     #[inline(always)]
-    fn varint_tail<const MAX_BYTES: usize>(&mut self, first: u8) -> Result<i64, Malformed> {
+    fn varint_tail<const MAX_BYTES: usize>(&mut self, first: u8) -> Result<i64, MalformedRecord> {
         let width = if MAX_BYTES == 5 { 32 } else { 64 };
         let mut value = u64::from(first & 0x7F);
         for shift in (7..width).step_by(7) {
             let byte = self.byte()?;
             // The last byte has room for more bits than the integer.
             if shift + 7 > width && u32::from(byte) >= 1 << (width - shift) {
-                return Err(Malformed::Varint);
+                return Err(MalformedRecord::Varint);
             }
             value |= u64::from(byte & 0x7F) << shift;
             if byte < 0x80 {
                 return Ok(unzigzag(value));
             }
         }
-        Err(Malformed::Varint)
+        Err(MalformedRecord::Varint)
     }
 }
 

@@ -13,7 +13,7 @@ pub enum CodecError {
         /// The error message of the codec's library.
         reason: String,
     },
-    /// The decompressed data would exceed the [`Limits`](super::Limits).
+    /// The decompressed data would exceed the [`DecompressionLimits`](super::Limits).
     #[error("the {codec} data decompresses to more than the {allowed} bytes allowed for its size")]
     TooLarge {
         /// The codec of the compressed data.

@@ -7,7 +7,7 @@ use flate2::write::GzEncoder;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{Output, PIECE_LEN};
+use super::output_buffer::{OutputBuffer, PIECE_LEN};
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
     // One byte more than allowed distinguishes data that is too long from data that just fits.
@@ -20,15 +20,15 @@ pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Res
 }
 
 /// A decompression of gzip data in pieces. The data has one or more members, each with its own header.
-pub(super) struct Members<'a>(MultiGzDecoder<&'a [u8]>);
+pub(super) struct GzipDecoder<'a>(MultiGzDecoder<&'a [u8]>);
 
-impl<'a> Members<'a> {
-    pub(super) fn new(input: &'a [u8]) -> Members<'a> {
-        Members(MultiGzDecoder::new(input))
+impl<'a> GzipDecoder<'a> {
+    pub(super) fn new(input: &'a [u8]) -> GzipDecoder<'a> {
+        GzipDecoder(MultiGzDecoder::new(input))
     }
 
     /// Appends the next piece of decompressed data to `output`. Returns `false` at the end of the input.
-    pub(super) fn more(&mut self, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         let left = output.left();
         let read = self.0.read(output.room(PIECE_LEN.min(left + 1))).map_err(corrupt)?;
         if read > left {

@@ -17,7 +17,7 @@ use twox_hash::XxHash32;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::Output;
+use super::output_buffer::OutputBuffer;
 
 const MAGIC: [u8; 4] = 0x184D_2204u32.to_le_bytes();
 /// The flags in the header of the LZ4 frames that are written: version 1 and independent blocks. There are no checksums, because
@@ -33,8 +33,8 @@ pub(super) const WINDOW_LEN: usize = 64 << 10;
 const MAX_RATIO: usize = 255;
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    let mut frames = Frames::new(input);
-    let mut output = Output { bytes: out, len: 0, allowed };
+    let mut frames = Lz4Decoder::new(input);
+    let mut output = OutputBuffer { bytes: out, len: 0, allowed };
     while frames.more(&mut output)? {}
     let len = output.len;
     out.truncate(len);
@@ -72,27 +72,27 @@ fn compress_block(block: &[u8], table: &mut CompressTable, out: &mut Vec<u8>) {
 }
 
 /// A decompression of LZ4 frames, block by block.
-pub(super) struct Frames<'a> {
-    input: Input<'a>,
+pub(super) struct Lz4Decoder<'a> {
+    input: CompressedInput<'a>,
     /// The LZ4 frame that is being decompressed; `None` between two frames.
-    frame: Option<Frame>,
+    frame: Option<Lz4Frame>,
     is_over: bool,
 }
 
-impl<'a> Frames<'a> {
-    pub(super) fn new(input: &'a [u8]) -> Frames<'a> {
-        Frames { input: Input(input), frame: None, is_over: false }
+impl<'a> Lz4Decoder<'a> {
+    pub(super) fn new(input: &'a [u8]) -> Lz4Decoder<'a> {
+        Lz4Decoder { input: CompressedInput(input), frame: None, is_over: false }
     }
 
     /// Appends the next decompressed block to `output`, or reads the end of a frame. Returns `false` after the last frame. The
     /// output must still contain the last [`WINDOW_LEN`] bytes.
-    pub(super) fn more(&mut self, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         if self.is_over {
             return Ok(false);
         }
         let mut frame = match self.frame.take() {
             Some(frame) => frame,
-            None => Frame::read(&mut self.input)?,
+            None => Lz4Frame::read(&mut self.input)?,
         };
         if frame.decompress_block(&mut self.input, output)? {
             self.frame = Some(frame);
@@ -105,7 +105,7 @@ impl<'a> Frames<'a> {
 }
 
 /// The settings of an LZ4 frame, and the state of its decompression.
-struct Frame {
+struct Lz4Frame {
     blocks_are_linked: bool,
     block_checksums: bool,
     content_size: Option<u64>,
@@ -116,8 +116,8 @@ struct Frame {
     checksum: Option<XxHash32>,
 }
 
-impl Frame {
-    fn read(input: &mut Input<'_>) -> Result<Frame, CodecError> {
+impl Lz4Frame {
+    fn read(input: &mut CompressedInput<'_>) -> Result<Lz4Frame, CodecError> {
         if input.chunk()? != MAGIC {
             return Err(corrupt("no frame begins where one should"));
         }
@@ -134,7 +134,7 @@ impl Frame {
         if input.chunk()? != [header_checksum(descriptor)] {
             return Err(corrupt("wrong header checksum"));
         }
-        Ok(Frame {
+        Ok(Lz4Frame {
             blocks_are_linked: flg & 0b10_0000 == 0,
             block_checksums: flg & 0b1_0000 != 0,
             content_size,
@@ -145,7 +145,11 @@ impl Frame {
     }
 
     /// Appends the next block of the LZ4 frame, decompressed, to `output`. Returns `false` if the frame has no more blocks.
-    fn decompress_block(&mut self, input: &mut Input<'_>, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    fn decompress_block(
+        &mut self,
+        input: &mut CompressedInput<'_>,
+        output: &mut OutputBuffer<'_>,
+    ) -> Result<bool, CodecError> {
         let size = u32::from_le_bytes(input.chunk()?);
         if size == 0 {
             return Ok(false);
@@ -170,7 +174,7 @@ impl Frame {
         Ok(true)
     }
 
-    fn check_content(&self, input: &mut Input<'_>) -> Result<(), CodecError> {
+    fn check_content(&self, input: &mut CompressedInput<'_>) -> Result<(), CodecError> {
         if self.content_size.is_some_and(|size| size != self.len) {
             return Err(corrupt("the content has not the size that the frame says"));
         }
@@ -184,9 +188,9 @@ impl Frame {
 }
 
 /// The compressed bytes of LZ4 frames that are not read yet.
-struct Input<'a>(&'a [u8]);
+struct CompressedInput<'a>(&'a [u8]);
 
-impl<'a> Input<'a> {
+impl<'a> CompressedInput<'a> {
     fn chunk<const N: usize>(&mut self) -> Result<[u8; N], CodecError> {
         let (chunk, rest) = self.0.split_first_chunk().ok_or_else(|| corrupt("the frame is cut off"))?;
         self.0 = rest;
@@ -202,7 +206,7 @@ impl<'a> Input<'a> {
 
 /// Appends `block`, which its LZ4 frame stores uncompressed, to `output`. Returns an error if the block is longer than
 /// `max_block_len`, the limit in the frame's header.
-fn copy(block: &[u8], max_block_len: usize, output: &mut Output<'_>) -> Result<(), CodecError> {
+fn copy(block: &[u8], max_block_len: usize, output: &mut OutputBuffer<'_>) -> Result<(), CodecError> {
     if block.len() > max_block_len {
         return Err(corrupt("a block is larger than the frame says"));
     }
@@ -220,7 +224,7 @@ fn decompress_block(
     block: &[u8],
     max_block_len: usize,
     window: usize,
-    output: &mut Output<'_>,
+    output: &mut OutputBuffer<'_>,
 ) -> Result<(), CodecError> {
     // The frame may claim blocks of 4 MiB. The bytes that are really there bound the memory.
     let block_room = max_block_len.min(block.len().saturating_mul(MAX_RATIO));
@@ -241,7 +245,7 @@ fn decompress_block(
     }
 }
 
-fn too_large(output: &Output<'_>) -> CodecError {
+fn too_large(output: &OutputBuffer<'_>) -> CodecError {
     CodecError::TooLarge { codec: Compression::Lz4, allowed: output.allowed }
 }
 

@@ -9,7 +9,7 @@ use snap::raw::{Decoder, Encoder, decompress_len, max_compress_len};
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::Output;
+use super::output_buffer::OutputBuffer;
 
 const XERIAL_MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const XERIAL_HEADER_LEN: usize = 16;
@@ -21,8 +21,8 @@ const BLOCK_LEN: usize = 32 << 10;
 const MAX_RATIO: usize = 22;
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    let mut blocks = Blocks::new(input);
-    let mut output = Output { bytes: out, len: 0, allowed };
+    let mut blocks = SnappyDecoder::new(input);
+    let mut output = OutputBuffer { bytes: out, len: 0, allowed };
     while blocks.more(&mut output)? {}
     let len = output.len;
     out.truncate(len);
@@ -30,27 +30,27 @@ pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Res
 }
 
 /// The Snappy blocks of the input that are not decompressed yet.
-pub(super) enum Blocks<'a> {
+pub(super) enum SnappyDecoder<'a> {
     /// One raw block that is the whole input; `None` once it is decompressed.
     Raw(Option<&'a [u8]>),
     /// The remaining blocks of a stream in xerial's format, each with its length in front.
     Xerial(&'a [u8]),
 }
 
-impl<'a> Blocks<'a> {
-    pub(super) fn new(input: &'a [u8]) -> Blocks<'a> {
+impl<'a> SnappyDecoder<'a> {
+    pub(super) fn new(input: &'a [u8]) -> SnappyDecoder<'a> {
         match input.starts_with(&XERIAL_MAGIC) && input.len() >= XERIAL_HEADER_LEN {
-            true => Blocks::Xerial(&input[XERIAL_HEADER_LEN..]),
-            false => Blocks::Raw(Some(input)),
+            true => SnappyDecoder::Xerial(&input[XERIAL_HEADER_LEN..]),
+            false => SnappyDecoder::Raw(Some(input)),
         }
     }
 
     /// Decompresses the next block of the input and appends it to `output`. Returns `false` if no block is left.
-    pub(super) fn more(&mut self, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         let block = match self {
-            Blocks::Raw(block) => block.take(),
-            Blocks::Xerial([]) => None,
-            Blocks::Xerial(input) => {
+            SnappyDecoder::Raw(block) => block.take(),
+            SnappyDecoder::Xerial([]) => None,
+            SnappyDecoder::Xerial(input) => {
                 let (block, rest) = split_block(input).ok_or_else(|| corrupt("a block is cut off"))?;
                 *input = rest;
                 Some(block)
@@ -69,7 +69,7 @@ fn split_block(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 
 /// Decompresses the Snappy block `block` and appends the result to `output`. Memory for the length that the block claims is
 /// reserved only if the block can hold so much.
-fn decompress_block(block: &[u8], output: &mut Output<'_>) -> Result<(), CodecError> {
+fn decompress_block(block: &[u8], output: &mut OutputBuffer<'_>) -> Result<(), CodecError> {
     let claimed = decompress_len(block).map_err(corrupt)?;
     if claimed > block.len().saturating_mul(MAX_RATIO) {
         return Err(corrupt("a block claims more than it can hold"));

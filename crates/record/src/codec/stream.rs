@@ -2,13 +2,13 @@
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{Output, PIECE_LEN};
+use super::output_buffer::{OutputBuffer, PIECE_LEN};
 use super::{gzip, lz4, snappy, zstd};
 
 /// The records of a batch, which are decompressed piece by piece.
-pub(crate) struct Stream<'a> {
+pub(crate) struct Decompressor<'a> {
     codec: Compression,
-    source: Source<'a>,
+    source: CodecDecoder<'a>,
     bytes: Vec<u8>,
     /// The position in `bytes` of the first decompressed byte that the caller has not read yet.
     at: usize,
@@ -20,26 +20,26 @@ pub(crate) struct Stream<'a> {
     left: usize,
 }
 
-enum Source<'a> {
+enum CodecDecoder<'a> {
     /// Records that are not compressed, and are returned as they are.
     Plain(&'a [u8]),
-    Gzip(gzip::Members<'a>),
-    Snappy(snappy::Blocks<'a>),
-    Lz4(lz4::Frames<'a>),
-    Zstd(zstd::Frames<'a>),
+    Gzip(gzip::GzipDecoder<'a>),
+    Snappy(snappy::SnappyDecoder<'a>),
+    Lz4(lz4::Lz4Decoder<'a>),
+    Zstd(zstd::ZstdDecoder<'a>),
 }
 
-impl<'a> Stream<'a> {
+impl<'a> Decompressor<'a> {
     /// Starts the decompression of `input`. More than `allowed` decompressed bytes are an error.
-    pub(crate) fn open(codec: Compression, input: &'a [u8], allowed: usize) -> Result<Stream<'a>, CodecError> {
+    pub(crate) fn new(codec: Compression, input: &'a [u8], allowed: usize) -> Result<Decompressor<'a>, CodecError> {
         let source = match codec {
-            Compression::None => Source::Plain(input),
-            Compression::Gzip => Source::Gzip(gzip::Members::new(input)),
-            Compression::Snappy => Source::Snappy(snappy::Blocks::new(input)),
-            Compression::Lz4 => Source::Lz4(lz4::Frames::new(input)),
-            Compression::Zstd => Source::Zstd(zstd::Frames::new(input)?),
+            Compression::None => CodecDecoder::Plain(input),
+            Compression::Gzip => CodecDecoder::Gzip(gzip::GzipDecoder::new(input)),
+            Compression::Snappy => CodecDecoder::Snappy(snappy::SnappyDecoder::new(input)),
+            Compression::Lz4 => CodecDecoder::Lz4(lz4::Lz4Decoder::new(input)),
+            Compression::Zstd => CodecDecoder::Zstd(zstd::ZstdDecoder::new(input)?),
         };
-        Ok(Stream { codec, source, bytes: Vec::new(), at: 0, end: 0, allowed, left: allowed })
+        Ok(Decompressor { codec, source, bytes: Vec::new(), at: 0, end: 0, allowed, left: allowed })
     }
 
     /// Returns the decompressed bytes that the caller has not [passed](Stream::pass).
@@ -48,14 +48,14 @@ impl<'a> Stream<'a> {
         &self.bytes[self.at..self.end]
     }
 
-    /// Removes the first `len` bytes of [`Stream::unread`], because the caller has read them.
+    /// Removes the first `len` bytes of [`Decompressor::unread`], because the caller has read them.
     #[inline]
     pub(crate) fn pass(&mut self, len: usize) {
         self.at += len;
         debug_assert!(self.at <= self.end);
     }
 
-    /// Returns the number of bytes that may still be decompressed before the limit that [`Stream::open`] got is reached.
+    /// Returns the number of bytes that may still be decompressed before the limit that [`Decompressor::new`] got is reached.
     pub(crate) fn left(&self) -> usize {
         self.left
     }
@@ -65,12 +65,12 @@ impl<'a> Stream<'a> {
         self.bytes.capacity()
     }
 
-    /// Decompresses another piece and appends it to [`Stream::unread`]. Returns `false` at the end of the input.
+    /// Decompresses another piece and appends it to [`Decompressor::unread`]. Returns `false` at the end of the input.
     pub(crate) fn more(&mut self) -> Result<bool, CodecError> {
         self.make_room();
         let before = self.end;
         // The limit counts all pieces together, although the buffer holds only the last ones.
-        let mut output = Output { bytes: &mut self.bytes, len: before, allowed: before + self.left };
+        let mut output = OutputBuffer { bytes: &mut self.bytes, len: before, allowed: before + self.left };
         let mut is_over = false;
         // An empty block or the end of a frame gives no bytes, and isn't the end of the input.
         while !is_over && output.len == before {
@@ -88,7 +88,7 @@ impl<'a> Stream<'a> {
     /// refer, and waits until three times as much can be removed.
     fn make_room(&mut self) {
         let window = match self.source {
-            Source::Lz4(_) => lz4::WINDOW_LEN,
+            CodecDecoder::Lz4(_) => lz4::WINDOW_LEN,
             _ => 0,
         };
         let start = self.at.min(self.end.saturating_sub(window));
@@ -99,11 +99,11 @@ impl<'a> Stream<'a> {
     }
 }
 
-impl Source<'_> {
+impl CodecDecoder<'_> {
     /// Appends another piece of decompressed data, which may be empty, to `output`. Returns `false` at the end of the input.
-    fn more(&mut self, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         match self {
-            Source::Plain(input) => {
+            CodecDecoder::Plain(input) => {
                 let (piece, rest) = input.split_at(input.len().min(PIECE_LEN));
                 if piece.len() > output.left() {
                     return Err(CodecError::TooLarge { codec: Compression::None, allowed: output.allowed });
@@ -113,10 +113,10 @@ impl Source<'_> {
                 *input = rest;
                 Ok(!piece.is_empty())
             }
-            Source::Gzip(members) => members.more(output),
-            Source::Snappy(blocks) => blocks.more(output),
-            Source::Lz4(frames) => frames.more(output),
-            Source::Zstd(frames) => frames.more(output),
+            CodecDecoder::Gzip(members) => members.more(output),
+            CodecDecoder::Snappy(blocks) => blocks.more(output),
+            CodecDecoder::Lz4(frames) => frames.more(output),
+            CodecDecoder::Zstd(frames) => frames.more(output),
         }
     }
 }

@@ -14,7 +14,7 @@ fn compressed(codec: Compression, input: &[u8]) -> Vec<u8> {
     out
 }
 
-fn decompressed(codec: Compression, input: &[u8], limits: &Limits) -> Result<Vec<u8>, CodecError> {
+fn decompressed(codec: Compression, input: &[u8], limits: &DecompressionLimits) -> Result<Vec<u8>, CodecError> {
     let mut out = b"left from before".to_vec();
     let whole = decompress(codec, input, limits, &mut out).map(|()| out);
     assert_eq!(in_pieces(codec, input, limits.allowed(input.len())), whole, "{codec}: a stream comes to the same");
@@ -24,7 +24,7 @@ fn decompressed(codec: Compression, input: &[u8], limits: &Limits) -> Result<Vec
 /// Returns the decompressed `input`. Decompresses it in pieces and reads these in steps of different lengths, so that the stream
 /// must keep earlier bytes to which later ones refer.
 fn in_pieces(codec: Compression, input: &[u8], allowed: usize) -> Result<Vec<u8>, CodecError> {
-    let mut stream = Stream::open(codec, input, allowed)?;
+    let mut stream = Decompressor::new(codec, input, allowed)?;
     let mut out = Vec::new();
     while stream.more()? {
         let unread = stream.unread();
@@ -37,8 +37,8 @@ fn in_pieces(codec: Compression, input: &[u8], allowed: usize) -> Result<Vec<u8>
     Ok(out)
 }
 
-fn no_limits() -> Limits {
-    Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 0 }
+fn no_limits() -> DecompressionLimits {
+    DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 0 }
 }
 
 /// Returns a text of `len` bytes that compresses moderately.
@@ -72,7 +72,7 @@ fn sizes_around_blocks_and_buffers() {
         for len in [0, 1, 100, 4_095, 4_096, 32_767, 32_768, 32_769, 65_535, 65_536, 65_537, 1_000_000] {
             let input = text(len);
             let bytes = compressed(codec, &input);
-            assert!(decompressed(codec, &bytes, &Limits::default()).unwrap() == input, "{codec} {len}");
+            assert!(decompressed(codec, &bytes, &DecompressionLimits::default()).unwrap() == input, "{codec} {len}");
             assert!(len < 4_096 || bytes.len() < len * 3 / 4, "{codec}: {len} bytes became {}", bytes.len());
         }
     }
@@ -105,15 +105,15 @@ fn bombs_are_refused() {
     let zeros = vec![0; 8 << 20];
     for codec in CODECS {
         let bytes = compressed(codec, &zeros);
-        let limit = |max_decompressed_bytes| Limits { max_decompressed_bytes, ..no_limits() };
+        let limit = |max_decompressed_bytes| DecompressionLimits { max_decompressed_bytes, ..no_limits() };
         let too_large = |allowed| Err(CodecError::TooLarge { codec, allowed });
         assert_eq!(decompressed(codec, &bytes, &limit(zeros.len())).map(|out| out.len()), Ok(zeros.len()), "{codec}");
         for allowed in [zeros.len() - 1, 100_000, 1, 0] {
             assert_eq!(decompressed(codec, &bytes, &limit(allowed)), too_large(allowed), "{codec}");
         }
-        let ratio = Limits { max_ratio: 3, ratio_free_bytes: 10, ..no_limits() };
+        let ratio = DecompressionLimits { max_ratio: 3, ratio_free_bytes: 10, ..no_limits() };
         assert_eq!(decompressed(codec, &bytes, &ratio), too_large(3 * bytes.len()), "{codec}");
-        let free = Limits { max_ratio: 3, ratio_free_bytes: zeros.len(), ..no_limits() };
+        let free = DecompressionLimits { max_ratio: 3, ratio_free_bytes: zeros.len(), ..no_limits() };
         assert!(decompressed(codec, &bytes, &free).is_ok(), "{codec}");
     }
 }
@@ -123,7 +123,7 @@ fn default_limits_stop_a_thousandfold() {
     let bytes = compressed(Compression::Zstd, &vec![0; 32 << 20]);
     let allowed = (1_000 * bytes.len()).max(1 << 20);
     let expected = Err(CodecError::TooLarge { codec: Compression::Zstd, allowed });
-    assert_eq!(decompressed(Compression::Zstd, &bytes, &Limits::default()), expected);
+    assert_eq!(decompressed(Compression::Zstd, &bytes, &DecompressionLimits::default()), expected);
 }
 
 /// An input that claims a huge decompressed size gets no memory for it. The reserved memory depends on the size of the input.
@@ -148,7 +148,7 @@ fn zstd_windows_are_read_up_to_27_bits() {
         let mut encoder = ::zstd::stream::write::Encoder::new(Vec::new(), 1).unwrap();
         encoder.window_log(log).unwrap();
         encoder.write_all(&text(100_000)).unwrap();
-        decompressed(Compression::Zstd, &encoder.finish().unwrap(), &Limits::default())
+        decompressed(Compression::Zstd, &encoder.finish().unwrap(), &DecompressionLimits::default())
     };
     assert_eq!(of_window(27).unwrap(), text(100_000));
     assert!(matches!(of_window(28), Err(CodecError::Corrupt { .. })));
@@ -168,7 +168,7 @@ fn zstd_context_recovers() {
 fn raw_snappy_is_read() {
     let input = text(50_000);
     let raw = snap::raw::Encoder::new().compress_vec(&input).unwrap();
-    assert_eq!(decompressed(Compression::Snappy, &raw, &Limits::default()).unwrap(), input);
+    assert_eq!(decompressed(Compression::Snappy, &raw, &DecompressionLimits::default()).unwrap(), input);
 }
 
 #[test]
@@ -191,11 +191,17 @@ fn lz4_frames_of_the_library_are_read() {
             let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
             encoder.write_all(&input).unwrap();
             let bytes = encoder.finish().unwrap();
-            assert!(decompressed(Compression::Lz4, &bytes, &Limits::default()).unwrap() == input, "{mode:?} {size:?}");
+            assert!(
+                decompressed(Compression::Lz4, &bytes, &DecompressionLimits::default()).unwrap() == input,
+                "{mode:?} {size:?}"
+            );
             for at in [5, 15, bytes.len() / 2, bytes.len() - 1] {
                 let mut damaged = bytes.clone();
                 damaged[at] ^= 4;
-                assert!(decompressed(Compression::Lz4, &damaged, &Limits::default()).is_err(), "byte {at}");
+                assert!(
+                    decompressed(Compression::Lz4, &damaged, &DecompressionLimits::default()).is_err(),
+                    "byte {at}"
+                );
             }
         }
     }
@@ -222,7 +228,7 @@ proptest! {
 
     #[test]
     fn garbage_causes_no_panic(codec in any_codec(), input: Vec<u8>, at in any::<prop::sample::Index>(), noise: [u8; 4]) {
-        let limits = Limits { max_decompressed_bytes: 1 << 20, ..Limits::default() };
+        let limits = DecompressionLimits { max_decompressed_bytes: 1 << 20, ..DecompressionLimits::default() };
         decompressed(codec, &input, &limits).ok();
         let mut bytes = compressed(codec, &input.repeat(30));
         if bytes.len() > 4 {

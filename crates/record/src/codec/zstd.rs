@@ -10,7 +10,7 @@ use zstd::zstd_safe::compress_bound;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{Output, PIECE_LEN};
+use super::output_buffer::{OutputBuffer, PIECE_LEN};
 
 /// The largest accepted window of a frame, as a power of two: 128 MiB. The highest levels of zstd write such frames, and Apache
 /// Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.
@@ -108,19 +108,19 @@ fn decompress_frames(
 }
 
 /// A decompression of zstd frames in pieces.
-pub(super) struct Frames<'a> {
+pub(super) struct ZstdDecoder<'a> {
     decoder: BorrowedDecoder,
     source: InBuffer<'a>,
     is_over: bool,
 }
 
-impl<'a> Frames<'a> {
-    pub(super) fn new(input: &'a [u8]) -> Result<Frames<'a>, CodecError> {
-        Ok(Frames { decoder: BorrowedDecoder::new()?, source: InBuffer::around(input), is_over: false })
+impl<'a> ZstdDecoder<'a> {
+    pub(super) fn new(input: &'a [u8]) -> Result<ZstdDecoder<'a>, CodecError> {
+        Ok(ZstdDecoder { decoder: BorrowedDecoder::new()?, source: InBuffer::around(input), is_over: false })
     }
 
     /// Appends the next piece of decompressed data to `output`. Returns `false` at the end of the input.
-    pub(super) fn more(&mut self, output: &mut Output<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         if self.is_over {
             return Ok(false);
         }

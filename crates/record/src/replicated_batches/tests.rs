@@ -10,7 +10,7 @@ use crate::{Compression, HEADER_LEN, STAMP_LEN};
 
 /// A batch as a leader sends it, and its distance from the batch before.
 #[derive(Clone, Debug)]
-struct Sent {
+struct LeaderBatch {
     bytes: Vec<u8>,
     /// The number of offsets without a record before the batch.
     gap: i64,
@@ -18,7 +18,7 @@ struct Sent {
     elections: i32,
 }
 
-fn any_sent() -> impl Strategy<Value = Sent> {
+fn any_sent() -> impl Strategy<Value = LeaderBatch> {
     let gap = prop_oneof![6 => Just(0), 3 => 1..100i64, 1 => 0..1i64 << 40];
     let attributes = prop_oneof![6 => Just(0), 1 => Just(0x10), 1 => Just(0x30), 1 => Just(0x48)];
     let records = (any_codec(), any_records()).prop_map(|(codec, records)| build(codec, &records));
@@ -29,14 +29,14 @@ fn any_sent() -> impl Strategy<Value = Sent> {
             header.last_offset_delta += removed;
             header.record_count = if emptied == 0 { 0 } else { header.record_count };
         });
-        Sent { bytes, gap, elections }
+        LeaderBatch { bytes, gap, elections }
     })
 }
 
 /// Returns the batches with ascending offsets from `base` on, and with their leader epochs.
-fn placed(sent: &[Sent], base: i64) -> Vec<Vec<u8>> {
+fn placed(sent: &[LeaderBatch], base: i64) -> Vec<Vec<u8>> {
     let (mut next, mut epoch) = (Offset(base), LeaderEpoch(0));
-    let place = |sent: &Sent| {
+    let place = |sent: &LeaderBatch| {
         epoch.0 += sent.elections;
         let bytes = with_header(&sent.bytes, |header| {
             (header.base_offset, header.partition_leader_epoch) = (next + sent.gap, epoch);

@@ -1,15 +1,15 @@
 //! The checks of a produced batch for which its compressed records must be read.
 
-use super::invalid_batch::Invalid;
-use super::produce_rules::{Rules, TimestampType};
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::{ProduceRules, TimestampType};
 use super::produced_batch::ProducedBatch;
 use super::recompress::recompress;
 use super::record_scan::walk_compressed;
 use crate::batch::header::BatchHeader;
 use crate::codec::Compression;
 
-impl Rules {
-    /// Returns whether [`open`] must read the records of a batch that [`validate`](crate::validate()) has accepted.
+impl ProduceRules {
+    /// Returns whether [`decompress_and_check`] must read the records of a batch that [`validate`](crate::validate()) has accepted.
     ///
     /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the topic has
     /// another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to check the topic's
@@ -38,9 +38,13 @@ impl Rules {
 ///
 /// # Errors
 /// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left` bytes.
-pub fn open(batch: &mut ProducedBatch<'_>, rules: &Rules, left: &mut usize) -> Result<(), Invalid> {
+pub fn decompress_and_check(
+    batch: &mut ProducedBatch<'_>,
+    rules: &ProduceRules,
+    left: &mut usize,
+) -> Result<(), InvalidBatch> {
     let header = *batch.header();
-    let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+    let compression = header.attributes.compression().map_err(|id| InvalidBatch::UnknownCodec { id })?;
     // Recompression reads and checks the records, too, so they are decompressed only once.
     if rules.recompresses(compression) {
         *batch = recompress(batch, rules, left)?;

@@ -4,17 +4,17 @@
 //! record is common if its varints have at most two bytes: its length is below 8 KiB, its timestamp within 8 seconds of the base
 //! timestamp, and its index in the batch below 8,192.
 //!
-//! There are two ways to check a common record. [`Layout::read`] decodes it, which takes about 100 instructions.
-//! [`Pattern::check`] takes about 25 for a record that has the size of the one before: most of its first bytes are known
+//! There are two ways to check a common record. [`RecordLayout::read`] decodes it, which takes about 100 instructions.
+//! [`SameSizePattern::check`] takes about 25 for a record that has the size of the one before: most of its first bytes are known
 //! beforehand. An invalid record is left to the caller, who finds the error.
 
 use super::record_checks::RecordChecks;
 use crate::batch::records::Headers;
-use crate::batch::varint::{Cursor, unzigzag};
+use crate::batch::varint::{ByteCursor, unzigzag};
 
 /// The records of a batch that are not checked yet.
 #[derive(Clone, Copy)]
-pub(crate) struct Unchecked<'a> {
+pub(crate) struct UncheckedRecords<'a> {
     /// The index in the batch of the first unchecked record.
     pub(crate) index: i32,
     pub(crate) bytes: &'a [u8],
@@ -22,7 +22,11 @@ pub(crate) struct Unchecked<'a> {
 
 /// Checks records up to the end of the batch, which has `count` records, or up to the first one that is invalid or has a varint
 /// of more than two bytes. Returns the records that are not checked yet.
-pub(crate) fn check_fast<'a>(checks: &mut RecordChecks, mut rest: Unchecked<'a>, count: i32) -> Unchecked<'a> {
+pub(crate) fn check_fast<'a>(
+    checks: &mut RecordChecks,
+    mut rest: UncheckedRecords<'a>,
+    count: i32,
+) -> UncheckedRecords<'a> {
     loop {
         let start = rest.index;
         rest = check_common(checks, rest, count);
@@ -38,48 +42,48 @@ pub(crate) fn check_fast<'a>(checks: &mut RecordChecks, mut rest: Unchecked<'a>,
 ///
 /// Not inlined, nor is [`check_same_size`]: each of the two loops needs all registers.
 #[inline(never)]
-fn check_common<'a>(checks: &mut RecordChecks, rest: Unchecked<'a>, count: i32) -> Unchecked<'a> {
+fn check_common<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
     // A local copy, which the compiler can keep in registers.
     let mut sums = *checks;
-    let Unchecked { mut index, mut bytes } = rest;
+    let UncheckedRecords { mut index, mut bytes } = rest;
     while index < count {
-        let Some(layout) = Layout::read(bytes, index) else { break };
+        let Some(layout) = RecordLayout::read(bytes, index) else { break };
         if !sums.try_add(layout.timestamp_delta, layout.has_key) {
             break;
         }
         let (record, next) = bytes.split_at(layout.len);
         (index, bytes) = (index + 1, next);
-        // The next record begins with the same length, so the cheaper check of `Pattern` may apply.
+        // The next record begins with the same length, so the cheaper check of `SameSizePattern` may apply.
         if record.first_chunk::<2>() == next.first_chunk() {
             break;
         }
     }
     *checks = sums;
-    Unchecked { index, bytes }
+    UncheckedRecords { index, bytes }
 }
 
 /// Checks the next record, if its varints have at most two bytes, and those after it that have the same size. Returns the records
 /// that are not checked yet.
 #[inline(never)]
-fn check_same_size<'a>(checks: &mut RecordChecks, rest: Unchecked<'a>, count: i32) -> Unchecked<'a> {
-    let Unchecked { index, bytes } = rest;
+fn check_same_size<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
+    let UncheckedRecords { index, bytes } = rest;
     if index >= count {
         return rest;
     }
-    let Some(layout) = Layout::read(bytes, index) else { return rest };
+    let Some(layout) = RecordLayout::read(bytes, index) else { return rest };
     if !checks.try_add(layout.timestamp_delta, layout.has_key) {
         return rest;
     }
     let (record, next) = bytes.split_at(layout.len);
-    let rest = Unchecked { index: index + 1, bytes: next };
-    match Pattern::of(&layout, record, rest.index) {
+    let rest = UncheckedRecords { index: index + 1, bytes: next };
+    match SameSizePattern::of(&layout, record, rest.index) {
         Some(pattern) => pattern.check(checks, rest, count, layout.has_key),
         None => rest,
     }
 }
 
 /// The positions of the parts of a record whose varints have at most two bytes, in bytes from the start of the record.
-struct Layout {
+struct RecordLayout {
     timestamp_delta: i64,
     has_key: bool,
     timestamp_at: usize,
@@ -91,11 +95,11 @@ struct Layout {
     len: usize,
 }
 
-impl Layout {
+impl RecordLayout {
     /// Decodes the record at the start of `bytes`. Returns `None` if it is malformed, if one of its varints has more than two
     /// bytes, or if its offset delta is not `index`.
     #[inline(always)]
-    fn read(bytes: &[u8], index: i32) -> Option<Layout> {
+    fn read(bytes: &[u8], index: i32) -> Option<RecordLayout> {
         let start = bytes.first_chunk::<16>()?;
         let (record_len, attributes_at) = short_varint(start, 0)?;
         let timestamp_at = attributes_at + 1;
@@ -122,7 +126,7 @@ impl Layout {
             return None;
         }
         let timestamp_delta = unzigzag(timestamp_delta as u64);
-        Some(Layout {
+        Some(RecordLayout {
             timestamp_delta,
             has_key,
             timestamp_at,
@@ -137,7 +141,7 @@ impl Layout {
 }
 
 /// The expected first bytes of the next records, provided that their parts have the same lengths as those of the last record.
-struct Pattern {
+struct SameSizePattern {
     /// The bytes in front of the last record's key, at most 8, as a little-endian number.
     head: u64,
     head_mask: u64,
@@ -159,12 +163,12 @@ struct Pattern {
     record_len: usize,
 }
 
-impl Pattern {
+impl SameSizePattern {
     /// Returns the first bytes that the records from `index` on should have if their parts are as long as those of `record`, the
     /// one before. Returns `None` if the key starts after 8 bytes, or if the offset delta gets longer at `index`.
     #[inline(always)]
-    fn of(layout: &Layout, record: &[u8], index: i32) -> Option<Pattern> {
-        let &Layout { timestamp_at, offset_at, key_at, value_len_at, value_at, headers_at, len, .. } = layout;
+    fn of(layout: &RecordLayout, record: &[u8], index: i32) -> Option<SameSizePattern> {
+        let &RecordLayout { timestamp_at, offset_at, key_at, value_len_at, value_at, headers_at, len, .. } = layout;
         // An offset delta needs a second byte from 64 on, because zigzag encoding doubles it.
         if key_at > 8 || index == 64 {
             return None;
@@ -172,7 +176,7 @@ impl Pattern {
         let head_mask = u64::MAX >> (64 - 8 * key_at);
         let (continuation, end) = if index < 64 { (0, 64) } else { (0x80 << (8 * offset_at), 8192) };
         let value_len_mask = if value_at - value_len_at == 1 { 0xFF } else { 0xFFFF };
-        Some(Pattern {
+        Some(SameSizePattern {
             head: u64::from_le_bytes(*record.first_chunk()?) & head_mask,
             head_mask,
             timestamp_mask: (0x7F7F << (8 * timestamp_at)) & ((1 << (8 * offset_at)) - 1),
@@ -192,8 +196,14 @@ impl Pattern {
     /// or whose parts, such as key and value, have other lengths than in the record from which the pattern was made. The
     /// timestamps may differ.
     #[inline(always)]
-    fn check<'a>(mut self, checks: &mut RecordChecks, rest: Unchecked<'a>, count: i32, has_key: bool) -> Unchecked<'a> {
-        let Unchecked { mut index, mut bytes } = rest;
+    fn check<'a>(
+        mut self,
+        checks: &mut RecordChecks,
+        rest: UncheckedRecords<'a>,
+        count: i32,
+        has_key: bool,
+    ) -> UncheckedRecords<'a> {
+        let UncheckedRecords { mut index, mut bytes } = rest;
         let end = count.min(self.end);
         while index < end {
             let Some((record, next)) = bytes.split_at_checked(self.record_len) else { break };
@@ -213,7 +223,7 @@ impl Pattern {
             }
             (index, bytes) = (index + 1, next);
         }
-        Unchecked { index, bytes }
+        UncheckedRecords { index, bytes }
     }
 
     #[inline(always)]
@@ -237,7 +247,7 @@ fn are_headers(bytes: &[u8]) -> bool {
 #[inline(never)]
 fn are_some_headers(bytes: &[u8]) -> bool {
     are_short_headers(bytes) == Some(true) || {
-        let mut cursor = Cursor::new(bytes);
+        let mut cursor = ByteCursor::new(bytes);
         cursor.varint().is_ok_and(|count| Headers::check(count, cursor.remaining()).is_ok())
     }
 }

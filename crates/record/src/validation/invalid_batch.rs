@@ -1,13 +1,13 @@
 //! The reasons for which a broker rejects a produced batch.
 
 use crate::batch::header::{HEADER_LEN, LOG_OVERHEAD, MIN_BATCH_LENGTH};
-use crate::batch::malformed_record::Malformed;
+use crate::batch::malformed_record::MalformedRecord;
 use crate::codec::CodecError;
 use crate::ids::{Offset, ProducerId, Timestamp};
 
 /// The reason for which a broker rejects a produced batch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Invalid {
+pub enum InvalidBatch {
     /// The Produce request contains no complete batch for the partition.
     #[error("a produce request must have one whole record batch per partition")]
     NoBatch,
@@ -132,7 +132,7 @@ pub enum Invalid {
         /// The index in the batch of the malformed record, from 0.
         index: i32,
         /// The way in which the record violates the format.
-        reason: Malformed,
+        reason: MalformedRecord,
     },
     /// The offset delta of a record is not its index in the batch.
     #[error("record {index} of the record batch has the offset delta {offset_delta}")]
@@ -155,7 +155,7 @@ pub enum Invalid {
     },
 }
 
-/// The Kafka error that a broker returns for an [`Invalid`] batch.
+/// The Kafka error that a broker returns for an [`InvalidBatch`] batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InvalidKind {
     /// `CORRUPT_MESSAGE`: the bytes were damaged on their way. The producer may send the batch again.
@@ -171,19 +171,19 @@ pub enum InvalidKind {
     RecordListTooLarge,
 }
 
-impl Invalid {
+impl InvalidBatch {
     /// Returns the Kafka error with which a broker answers a batch that was rejected for this reason.
     pub fn kind(&self) -> InvalidKind {
         match self {
-            Invalid::UnknownMagic { .. }
-            | Invalid::BatchLength { .. }
-            | Invalid::NoHeader { .. }
-            | Invalid::AfterBatch
-            | Invalid::Checksum { .. }
-            | Invalid::Compressed(CodecError::Corrupt { .. }) => InvalidKind::CorruptMessage,
-            Invalid::LogAppendTime | Invalid::RecordTimestamp { .. } => InvalidKind::InvalidTimestamp,
-            Invalid::MessageTooLarge { .. } => InvalidKind::MessageTooLarge,
-            Invalid::RecordListTooLarge { .. } => InvalidKind::RecordListTooLarge,
+            InvalidBatch::UnknownMagic { .. }
+            | InvalidBatch::BatchLength { .. }
+            | InvalidBatch::NoHeader { .. }
+            | InvalidBatch::AfterBatch
+            | InvalidBatch::Checksum { .. }
+            | InvalidBatch::Compressed(CodecError::Corrupt { .. }) => InvalidKind::CorruptMessage,
+            InvalidBatch::LogAppendTime | InvalidBatch::RecordTimestamp { .. } => InvalidKind::InvalidTimestamp,
+            InvalidBatch::MessageTooLarge { .. } => InvalidKind::MessageTooLarge,
+            InvalidBatch::RecordListTooLarge { .. } => InvalidKind::RecordListTooLarge,
             _ => InvalidKind::InvalidRecord,
         }
     }

@@ -2,14 +2,14 @@
 
 use std::ops::RangeInclusive;
 
-use super::invalid_batch::Invalid;
+use super::invalid_batch::InvalidBatch;
 use crate::batch::header::Attributes;
-use crate::codec::{Compression, Encoding};
+use crate::codec::{Compression, CompressionSetting};
 use crate::ids::Timestamp;
 
 /// The rules that a produced batch must meet: the settings of its topic, and the time.
 #[derive(Clone, Debug)]
-pub struct Rules {
+pub struct ProduceRules {
     /// The largest size of a batch with its header, in bytes (`max.message.bytes`).
     pub max_message_bytes: u32,
     /// The largest size of a segment, in bytes (`segment.bytes`). A batch must fit into one.
@@ -24,7 +24,7 @@ pub struct Rules {
     pub timestamp_type: TimestampType,
     /// The codec and level with which the topic's batches are stored (`compression.type`); `None` keeps the codec of the
     /// producer.
-    pub encoding: Option<Encoding>,
+    pub encoding: Option<CompressionSetting>,
     /// Set if the topic is compacted. A record without a key is then rejected.
     pub keys_required: bool,
     /// Set if the producer is known to write correct headers. The largest timestamp of compressed records is then taken from
@@ -43,10 +43,10 @@ pub enum TimestampType {
     LogAppendTime,
 }
 
-impl Rules {
+impl ProduceRules {
     /// Returns rules that accept every well-formed batch, of any size and time, and change nothing in it.
-    pub const fn lenient(now: Timestamp) -> Rules {
-        Rules {
+    pub const fn lenient(now: Timestamp) -> ProduceRules {
+        ProduceRules {
             max_message_bytes: u32::MAX,
             max_segment_bytes: u32::MAX,
             now,
@@ -86,13 +86,13 @@ impl Rules {
         }
     }
 
-    pub(crate) fn check_fits_segment(&self, size: usize) -> Result<(), Invalid> {
+    pub(crate) fn check_fits_segment(&self, size: usize) -> Result<(), InvalidBatch> {
         let max = self.max_segment_bytes;
-        if size > max as usize { Err(Invalid::RecordListTooLarge { size, max }) } else { Ok(()) }
+        if size > max as usize { Err(InvalidBatch::RecordListTooLarge { size, max }) } else { Ok(()) }
     }
 
-    pub(crate) fn check_message_size(&self, size: usize) -> Result<(), Invalid> {
+    pub(crate) fn check_message_size(&self, size: usize) -> Result<(), InvalidBatch> {
         let max = self.max_message_bytes;
-        if size > max as usize { Err(Invalid::MessageTooLarge { size, max }) } else { Ok(()) }
+        if size > max as usize { Err(InvalidBatch::MessageTooLarge { size, max }) } else { Ok(()) }
     }
 }

@@ -1,8 +1,8 @@
 //! The checks of a produced batch that need no decompression.
 //!
 //! [`validate`] always checks the checksum, the header and the counts. It also reads uncompressed records and checks their
-//! structure, offset deltas, timestamps and, if the topic requires them, keys. [`open`](crate::open()) reads compressed records;
-//! [`Rules::must_open`] decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka
+//! structure, offset deltas, timestamps and, if the topic requires them, keys. [`decompress_and_check`](crate::decompress_and_check()) reads compressed records;
+//! [`ProduceRules::must_open`] decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka
 //! would report is returned.
 //!
 //! The header is replaced if its `max_timestamp` is not that of the records, as Apache Kafka does: some clients leave the field
@@ -11,8 +11,8 @@
 
 use std::borrow::Cow;
 
-use super::invalid_batch::Invalid;
-use super::produce_rules::{Rules, TimestampType};
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::{ProduceRules, TimestampType};
 use super::record_scan::walk;
 use crate::batch::Batch;
 use crate::batch::header::{
@@ -22,7 +22,7 @@ use crate::codec::Compression;
 use crate::crc::crc32c_of_parts;
 use crate::ids::{Offset, ProducerId, Timestamp};
 
-/// A produced batch that passed the checks of [`validate`]. Only [`open`](crate::open()) may change it.
+/// A produced batch that passed the checks of [`validate`]. Only [`decompress_and_check`](crate::decompress_and_check()) may change it.
 #[derive(Clone, Debug)]
 pub struct ProducedBatch<'a> {
     header: BatchHeader,
@@ -111,7 +111,7 @@ impl<'a> ProducedBatch<'a> {
 /// Checks `records` of a Produce request, which must be one batch, and allocates nothing.
 ///
 /// Up to 16 bytes after the batch are ignored, as in Apache Kafka. More of them could be the start of another batch.
-pub fn validate<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a>, Invalid> {
+pub fn validate<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedBatch<'a>, InvalidBatch> {
     // The order of these checks decides which error a batch with several faults gets. It is that of Kafka.
     let batch = only_batch(records)?;
     check_placement(&batch, rules)?;
@@ -120,7 +120,7 @@ pub fn validate<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a
     check_append_time(&header, rules)?;
     let largest = match compression {
         Compression::None => walk(&header, batch.body(), rules)?,
-        // The broker decompresses these records later, and only if `Rules::must_open` says so.
+        // The broker decompresses these records later, and only if `ProduceRules::must_open` says so.
         _ => header.max_timestamp,
     };
     // For a batch that gets another codec, the size afterwards counts.
@@ -136,82 +136,82 @@ pub fn validate<'a>(records: &'a [u8], rules: &Rules) -> Result<ProducedBatch<'a
 /// The number of bytes up to the magic byte, which are the same in all message formats.
 const UP_TO_MAGIC: usize = 17;
 /// Returns the only batch in `records`, or an error if there are none or several.
-fn only_batch(records: &[u8]) -> Result<Batch<'_>, Invalid> {
-    let (magic, len) = frame(records)?.ok_or(Invalid::NoBatch)?;
-    let (first, rest) = records.split_at_checked(len).ok_or(Invalid::NoBatch)?;
+fn only_batch(records: &[u8]) -> Result<Batch<'_>, InvalidBatch> {
+    let (magic, len) = frame(records)?.ok_or(InvalidBatch::NoBatch)?;
+    let (first, rest) = records.split_at_checked(len).ok_or(InvalidBatch::NoBatch)?;
     if magic != MAGIC {
-        return Err(Invalid::OldMagic { magic });
+        return Err(InvalidBatch::OldMagic { magic });
     }
     match frame(rest) {
         Ok(None) => {}
-        Ok(Some(_)) => return Err(Invalid::MoreThanOneBatch),
-        Err(_) => return Err(Invalid::AfterBatch),
+        Ok(Some(_)) => return Err(InvalidBatch::MoreThanOneBatch),
+        Err(_) => return Err(InvalidBatch::AfterBatch),
     }
-    Batch::parse(first).map_err(|_| Invalid::NoHeader { batch_length: (len - LOG_OVERHEAD) as i32 })
+    Batch::parse(first).map_err(|_| InvalidBatch::NoHeader { batch_length: (len - LOG_OVERHEAD) as i32 })
 }
 
 /// Returns the magic byte and the total length of the first batch in `bytes`; `None` if there are too few bytes for both fields.
-fn frame(bytes: &[u8]) -> Result<Option<(i8, usize)>, Invalid> {
+fn frame(bytes: &[u8]) -> Result<Option<(i8, usize)>, InvalidBatch> {
     let Some(start) = bytes.first_chunk::<UP_TO_MAGIC>() else {
         return Ok(None);
     };
     let batch_length = i32::from_be_bytes([start[8], start[9], start[10], start[11]]);
     let magic = i8::from_be_bytes([start[16]]);
     if batch_length < MIN_BATCH_LENGTH {
-        return Err(Invalid::BatchLength { batch_length });
+        return Err(InvalidBatch::BatchLength { batch_length });
     }
     if !(0..=MAGIC).contains(&magic) {
-        return Err(Invalid::UnknownMagic { magic });
+        return Err(InvalidBatch::UnknownMagic { magic });
     }
     Ok(Some((magic, LOG_OVERHEAD + batch_length as usize)))
 }
 
 /// Checks the base offset, the size and the checksum of a produced batch.
-fn check_placement(batch: &Batch<'_>, rules: &Rules) -> Result<(), Invalid> {
+fn check_placement(batch: &Batch<'_>, rules: &ProduceRules) -> Result<(), InvalidBatch> {
     let base_offset = batch.header().base_offset;
     if base_offset != Offset(0) {
-        return Err(Invalid::BaseOffset { base_offset });
+        return Err(InvalidBatch::BaseOffset { base_offset });
     }
     // The size comes first, so that no checksum is computed for a batch that is too large anyway.
     rules.check_message_size(batch.bytes().len())?;
     let (stored, computed) = (batch.header().crc, batch.computed_crc());
     if stored != computed {
-        return Err(Invalid::Checksum { stored, computed });
+        return Err(InvalidBatch::Checksum { stored, computed });
     }
     Ok(())
 }
 
 /// Checks the codec, the counts and the fields that only brokers may set. Returns the codec.
-fn check_header(header: &BatchHeader) -> Result<Compression, Invalid> {
-    let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+fn check_header(header: &BatchHeader) -> Result<Compression, InvalidBatch> {
+    let compression = header.attributes.compression().map_err(|id| InvalidBatch::UnknownCodec { id })?;
     let BatchHeader { last_offset_delta, record_count, producer_id, base_sequence, .. } = *header;
     if last_offset_delta < 0 {
-        return Err(Invalid::LastOffsetDelta { last_offset_delta });
+        return Err(InvalidBatch::LastOffsetDelta { last_offset_delta });
     }
     if record_count <= 0 {
-        return Err(Invalid::RecordCount { record_count });
+        return Err(InvalidBatch::RecordCount { record_count });
     }
     // The log assigns offsets by the header alone. Only compaction may leave offsets without records.
     if last_offset_delta != record_count - 1 {
-        return Err(Invalid::OffsetRange { last_offset_delta, record_count });
+        return Err(InvalidBatch::OffsetRange { last_offset_delta, record_count });
     }
     // A producer could otherwise end transactions with markers of its own.
     if header.attributes.is_control() {
-        return Err(Invalid::Control);
+        return Err(InvalidBatch::Control);
     }
     if producer_id > ProducerId::NONE && base_sequence < 0 {
-        return Err(Invalid::Sequence { producer_id, base_sequence });
+        return Err(InvalidBatch::Sequence { producer_id, base_sequence });
     }
     if header.attributes.has_delete_horizon() {
-        return Err(Invalid::DeleteHorizon);
+        return Err(InvalidBatch::DeleteHorizon);
     }
     Ok(compression)
 }
 
-fn check_append_time(header: &BatchHeader, rules: &Rules) -> Result<(), Invalid> {
+fn check_append_time(header: &BatchHeader, rules: &ProduceRules) -> Result<(), InvalidBatch> {
     let is_claimed = rules.timestamp_type == TimestampType::LogAppendTime || header.max_timestamp == Timestamp::NONE;
     if header.attributes.is_log_append_time() && is_claimed {
-        return Err(Invalid::LogAppendTime);
+        return Err(InvalidBatch::LogAppendTime);
     }
     Ok(())
 }

@@ -3,12 +3,12 @@
 //! The records stay the same, byte for byte. In the header only the codec, the length, the checksum and the largest timestamp
 //! change: a retried batch is recognised by its producer id, epoch and sequence numbers.
 
-use super::invalid_batch::Invalid;
-use super::produce_rules::Rules;
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::ProduceRules;
 use super::produced_batch::ProducedBatch;
 use super::record_scan::walk;
 use crate::batch::header::{BatchHeader, HEADER_LEN};
-use crate::codec::{CodecError, Compression, Limits, decompress};
+use crate::codec::{CodecError, Compression, DecompressionLimits, decompress};
 
 /// Returns `batch` in the codec that `rules` require. [`validate`](crate::validate()) has accepted the batch under the same
 /// rules; compressed records are checked only here. The size of the uncompressed records is subtracted from `left`, even if the
@@ -19,11 +19,11 @@ use crate::codec::{CodecError, Compression, Limits, decompress};
 /// memory is used for them. The new batch must meet the same size limits as the old one.
 pub(crate) fn recompress(
     batch: &ProducedBatch<'_>,
-    rules: &Rules,
+    rules: &ProduceRules,
     left: &mut usize,
-) -> Result<ProducedBatch<'static>, Invalid> {
+) -> Result<ProducedBatch<'static>, InvalidBatch> {
     let header = *batch.header();
-    let compression = header.attributes.compression().map_err(|id| Invalid::UnknownCodec { id })?;
+    let compression = header.attributes.compression().map_err(|id| InvalidBatch::UnknownCodec { id })?;
     let Some(encoding) = rules.encoding.filter(|_| rules.recompresses(compression)) else {
         return Ok(batch.clone().into_owned());
     };
@@ -34,14 +34,14 @@ pub(crate) fn recompress(
             .ok_or_else(|| CodecError::TooLarge { codec: Compression::None, allowed: std::mem::take(left) })?;
         (batch.body(), header.max_timestamp)
     } else {
-        let opened = decompress(compression, batch.body(), &limits(*left), &mut scratch);
-        *left = left.saturating_sub(match opened {
+        let decompressed = decompress(compression, batch.body(), &limits(*left), &mut scratch);
+        *left = left.saturating_sub(match decompressed {
             Ok(()) => scratch.len(),
             Err(CodecError::TooLarge { .. }) => *left,
             // The number of bytes before the damage is unknown, so the reserved memory counts.
             Err(CodecError::Corrupt { .. }) => scratch.capacity(),
         });
-        opened?;
+        decompressed?;
         (&scratch[..], walk(&header, &scratch, rules)?)
     };
     let mut bytes = vec![0; HEADER_LEN];
@@ -57,8 +57,8 @@ pub(crate) fn recompress(
 
 /// Returns the limits for decompressing one batch: at most `most` bytes of decompressed records. Any compression ratio is
 /// allowed, because `most` already bounds the memory.
-fn limits(most: usize) -> Limits {
-    Limits { max_decompressed_bytes: most, max_ratio: usize::MAX, ratio_free_bytes: most }
+fn limits(most: usize) -> DecompressionLimits {
+    DecompressionLimits { max_decompressed_bytes: most, max_ratio: usize::MAX, ratio_free_bytes: most }
 }
 
 #[cfg(test)]

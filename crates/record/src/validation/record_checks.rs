@@ -1,10 +1,10 @@
 //! Checks the records of a produced batch one by one, and collects the results for the whole batch, such as its largest
 //! timestamp.
 
-use super::invalid_batch::Invalid;
-use super::produce_rules::Rules;
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::ProduceRules;
 use crate::batch::header::BatchHeader;
-use crate::batch::records::Fields;
+use crate::batch::records::RecordFields;
 use crate::ids::Timestamp;
 
 /// The fields of a record that a broker checks.
@@ -16,8 +16,8 @@ pub(crate) struct CheckedFields {
 
 impl CheckedFields {
     #[inline(always)]
-    pub(crate) fn of(fields: &Fields<'_>) -> CheckedFields {
-        let Fields { timestamp_delta, offset_delta, key, .. } = *fields;
+    pub(crate) fn of(fields: &RecordFields<'_>) -> CheckedFields {
+        let RecordFields { timestamp_delta, offset_delta, key, .. } = *fields;
         CheckedFields { timestamp_delta, offset_delta, has_key: key.is_some() }
     }
 }
@@ -38,22 +38,22 @@ pub(crate) struct RecordChecks {
 }
 
 impl RecordChecks {
-    pub(crate) fn new(header: &BatchHeader, rules: &Rules) -> RecordChecks {
+    pub(crate) fn new(header: &BatchHeader, rules: &ProduceRules) -> RecordChecks {
         let (min, max) = rules.allowed().into_inner();
         let (base_timestamp, keys_required) = (header.base_timestamp.0, rules.keys_required);
         RecordChecks { base_timestamp, min, max, largest: i64::MIN, keys_required, keyless: None }
     }
 
     /// Checks the next record of the batch, which must have the offset delta `index`.
-    pub(crate) fn add(&mut self, index: i32, record: &CheckedFields) -> Result<(), Invalid> {
+    pub(crate) fn add(&mut self, index: i32, record: &CheckedFields) -> Result<(), InvalidBatch> {
         if record.offset_delta != index {
-            return Err(Invalid::OffsetDelta { index, offset_delta: record.offset_delta });
+            return Err(InvalidBatch::OffsetDelta { index, offset_delta: record.offset_delta });
         }
         // A record without a timestamp passes all bounds, as in Kafka.
         let timestamp = self.timestamp(record.timestamp_delta);
         if !self.is_within_bounds(timestamp) && timestamp != Timestamp::NONE.0 {
             let (min, max) = (Timestamp(self.min), Timestamp(self.max));
-            return Err(Invalid::RecordTimestamp { index, timestamp: Timestamp(timestamp), min, max });
+            return Err(InvalidBatch::RecordTimestamp { index, timestamp: Timestamp(timestamp), min, max });
         }
         if self.keys_required && !record.has_key {
             self.keyless.get_or_insert(index);
@@ -76,9 +76,9 @@ impl RecordChecks {
 
     /// Returns the largest timestamp of the batch. A missing key is only reported here, because Apache Kafka first reports a
     /// timestamp outside the bounds, even that of a later record.
-    pub(crate) fn finish(self) -> Result<Timestamp, Invalid> {
+    pub(crate) fn finish(self) -> Result<Timestamp, InvalidBatch> {
         match self.keyless {
-            Some(index) => Err(Invalid::NoKey { index }),
+            Some(index) => Err(InvalidBatch::NoKey { index }),
             None => Ok(Timestamp(self.largest)),
         }
     }

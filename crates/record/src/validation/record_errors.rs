@@ -1,10 +1,10 @@
 //! The invalid records of a rejected batch, for the `record_errors` of a Produce response (KIP-467).
 
-use super::invalid_batch::Invalid;
-use super::produce_rules::Rules;
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::ProduceRules;
 use crate::batch::Batch;
 use crate::batch::records::Record;
-use crate::codec::{Compression, Limits};
+use crate::codec::{Compression, DecompressionLimits};
 
 /// An invalid record of a batch that was rejected for it, as a Produce response reports it (KIP-467).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,14 +37,14 @@ impl Default for FaultBudget {
 }
 
 /// Returns all invalid records of a rejected batch, as far as `budget` lasts. `invalid` is the error from
-/// [`validate`](crate::validate()) or [`open`](crate::open()), which stop at the first invalid record. `partition` is the name of
+/// [`validate`](crate::validate()) or [`decompress_and_check`](crate::decompress_and_check()), which stop at the first invalid record. `partition` is the name of
 /// the partition, `<topic>-<index>`.
 ///
 /// The result is empty if the batch as a whole is invalid. Apache Kafka treats unreadable records as such a case.
 pub fn record_faults(
     records: &[u8],
-    rules: &Rules,
-    invalid: &Invalid,
+    rules: &ProduceRules,
+    invalid: &InvalidBatch,
     budget: &mut FaultBudget,
     partition: &str,
 ) -> Vec<RecordFault> {
@@ -52,11 +52,13 @@ pub fn record_faults(
         return Vec::new();
     }
     let faults = match *invalid {
-        Invalid::NoKey { .. } | Invalid::RecordTimestamp { .. } => find_faults(records, budget, |index, record| {
-            key_fault(record, rules, partition).or_else(|| timestamp_fault(index, record, rules))
-        }),
-        Invalid::LogAppendTime => find_faults(records, budget, |_, record| Some(append_time_fault(record))),
-        Invalid::OffsetDelta { index, .. } => vec![RecordFault { index, message: invalid.to_string() }],
+        InvalidBatch::NoKey { .. } | InvalidBatch::RecordTimestamp { .. } => {
+            find_faults(records, budget, |index, record| {
+                key_fault(record, rules, partition).or_else(|| timestamp_fault(index, record, rules))
+            })
+        }
+        InvalidBatch::LogAppendTime => find_faults(records, budget, |_, record| Some(append_time_fault(record))),
+        InvalidBatch::OffsetDelta { index, .. } => vec![RecordFault { index, message: invalid.to_string() }],
         _ => Vec::new(),
     };
     budget.faults -= faults.len();
@@ -73,7 +75,7 @@ fn find_faults(
     let Ok(batch) = Batch::parse(records) else { return Vec::new() };
     let mut scratch = Vec::new();
     let is_compressed = batch.header().attributes.compression() != Ok(Compression::None);
-    let mut limits = Limits::default();
+    let mut limits = DecompressionLimits::default();
     if is_compressed {
         if budget.decompressed_bytes == 0 {
             return Vec::new();
@@ -96,12 +98,12 @@ fn find_faults(
     faults
 }
 
-fn key_fault(record: &Record<'_>, rules: &Rules, partition: &str) -> Option<String> {
+fn key_fault(record: &Record<'_>, rules: &ProduceRules, partition: &str) -> Option<String> {
     let is_missing = rules.keys_required && record.key.is_none();
     is_missing.then(|| format!("Compacted topic cannot accept message without key in topic partition {partition}"))
 }
 
-fn timestamp_fault(index: i32, record: &Record<'_>, rules: &Rules) -> Option<String> {
+fn timestamp_fault(index: i32, record: &Record<'_>, rules: &ProduceRules) -> Option<String> {
     let timestamp = Some(record.timestamp).filter(|timestamp| !rules.allows(*timestamp))?;
     let (min, max) = rules.allowed().into_inner();
     Some(format!(

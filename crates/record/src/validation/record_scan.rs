@@ -1,20 +1,20 @@
 //! The check of all records in a produced batch: their structure, offset deltas, timestamps and keys.
 
-use super::fast_path::{Unchecked, check_fast};
-use super::invalid_batch::Invalid;
-use super::produce_rules::Rules;
+use super::fast_path::{UncheckedRecords, check_fast};
+use super::invalid_batch::InvalidBatch;
+use super::produce_rules::ProduceRules;
 use super::record_checks::{CheckedFields, RecordChecks};
 use crate::batch::header::BatchHeader;
-use crate::batch::malformed_record::Malformed;
-use crate::batch::records::Fields;
-use crate::batch::varint::Cursor;
-use crate::codec::{CodecError, Compression, Stream};
+use crate::batch::malformed_record::MalformedRecord;
+use crate::batch::records::RecordFields;
+use crate::batch::varint::ByteCursor;
+use crate::codec::{CodecError, Compression, Decompressor};
 use crate::ids::Timestamp;
 
 /// Checks every record of an uncompressed `body` and returns the largest timestamp.
-pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &Rules) -> Result<Timestamp, Invalid> {
+pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
     let mut checks = RecordChecks::new(header, rules);
-    let mut rest = Unchecked { index: 0, bytes: body };
+    let mut rest = UncheckedRecords { index: 0, bytes: body };
     loop {
         rest = check_fast(&mut checks, rest, header.record_count);
         if rest.index >= header.record_count {
@@ -28,12 +28,12 @@ pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &Rules) -> Result<T
 
 /// Checks the next record of a batch and returns the ones after it. Unlike [`check_fast`], it takes records of any size, and
 /// returns the error of an invalid one.
-fn check_next<'a>(checks: &mut RecordChecks, rest: Unchecked<'a>) -> Result<Unchecked<'a>, Invalid> {
-    let Unchecked { index, bytes } = rest;
-    let mut cursor = Cursor::new(bytes);
-    let fields = Fields::read(&mut cursor).map_err(|reason| Invalid::Record { index, reason })?;
+fn check_next<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>) -> Result<UncheckedRecords<'a>, InvalidBatch> {
+    let UncheckedRecords { index, bytes } = rest;
+    let mut cursor = ByteCursor::new(bytes);
+    let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
     checks.add(index, &CheckedFields::of(&fields))?;
-    Ok(Unchecked { index: index + 1, bytes: cursor.remaining() })
+    Ok(UncheckedRecords { index: index + 1, bytes: cursor.remaining() })
 }
 
 /// Checks every record of a batch whose records `codec` has compressed to `body`, and returns the largest timestamp. The records
@@ -43,20 +43,24 @@ pub(crate) fn walk_compressed(
     header: &BatchHeader,
     codec: Compression,
     body: &[u8],
-    rules: &Rules,
+    rules: &ProduceRules,
     left: &mut usize,
-) -> Result<Timestamp, Invalid> {
-    let mut stream = Stream::open(codec, body, *left)?;
+) -> Result<Timestamp, InvalidBatch> {
+    let mut stream = Decompressor::new(codec, body, *left)?;
     let largest = walk_stream(header, &mut stream, rules);
     // A rejected batch has cost the work, too, so it counts against the budget of the request.
     *left = match largest {
-        Err(Invalid::Compressed(CodecError::TooLarge { .. })) => 0,
+        Err(InvalidBatch::Compressed(CodecError::TooLarge { .. })) => 0,
         _ => stream.left(),
     };
     largest
 }
 
-fn walk_stream(header: &BatchHeader, stream: &mut Stream<'_>, rules: &Rules) -> Result<Timestamp, Invalid> {
+fn walk_stream(
+    header: &BatchHeader,
+    stream: &mut Decompressor<'_>,
+    rules: &ProduceRules,
+) -> Result<Timestamp, InvalidBatch> {
     let mut checks = RecordChecks::new(header, rules);
     for index in 0..header.record_count {
         checks.add(index, &read_next(stream).map_err(|error| error.at(index))?)?;
@@ -68,42 +72,42 @@ fn walk_stream(header: &BatchHeader, stream: &mut Stream<'_>, rules: &Rules) -> 
     checks.finish()
 }
 
-fn trailing_bytes(header: &BatchHeader) -> Invalid {
-    Invalid::Record { index: header.record_count - 1, reason: Malformed::TrailingBytes }
+fn trailing_bytes(header: &BatchHeader) -> InvalidBatch {
+    InvalidBatch::Record { index: header.record_count - 1, reason: MalformedRecord::TrailingBytes }
 }
 
 /// An error of reading a record from a stream of decompressed records.
-enum ReadError {
-    Record(Malformed),
+enum RecordStreamError {
+    Record(MalformedRecord),
     Stream(CodecError),
 }
 
-impl ReadError {
-    fn at(self, index: i32) -> Invalid {
+impl RecordStreamError {
+    fn at(self, index: i32) -> InvalidBatch {
         match self {
-            ReadError::Record(reason) => Invalid::Record { index, reason },
-            ReadError::Stream(error) => Invalid::Compressed(error),
+            RecordStreamError::Record(reason) => InvalidBatch::Record { index, reason },
+            RecordStreamError::Stream(error) => InvalidBatch::Compressed(error),
         }
     }
 }
 
-impl From<Malformed> for ReadError {
-    fn from(reason: Malformed) -> ReadError {
-        ReadError::Record(reason)
+impl From<MalformedRecord> for RecordStreamError {
+    fn from(reason: MalformedRecord) -> RecordStreamError {
+        RecordStreamError::Record(reason)
     }
 }
 
-impl From<CodecError> for ReadError {
-    fn from(error: CodecError) -> ReadError {
-        ReadError::Stream(error)
+impl From<CodecError> for RecordStreamError {
+    fn from(error: CodecError) -> RecordStreamError {
+        RecordStreamError::Stream(error)
     }
 }
 
 /// Reads the next record of `stream`, and returns the fields that a broker checks.
-fn read_next(stream: &mut Stream<'_>) -> Result<CheckedFields, ReadError> {
+fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedFields, RecordStreamError> {
     let unread = stream.unread();
-    let mut cursor = Cursor::new(unread);
-    if let Ok(fields) = Fields::read(&mut cursor) {
+    let mut cursor = ByteCursor::new(unread);
+    if let Ok(fields) = RecordFields::read(&mut cursor) {
         let (checked, len) = (CheckedFields::of(&fields), unread.len() - cursor.remaining().len());
         stream.pass(len);
         return Ok(checked);
@@ -111,47 +115,50 @@ fn read_next(stream: &mut Stream<'_>) -> Result<CheckedFields, ReadError> {
     // The record is invalid, or its end is in a later piece.
     let mut rest = UnreadRecord { stream, left: usize::MAX };
     let len = rest.read(|rest| rest.varint())?;
-    rest.left = usize::try_from(len).map_err(|_| Malformed::NegativeLength)?;
+    rest.left = usize::try_from(len).map_err(|_| MalformedRecord::NegativeLength)?;
     rest.read_fields()
 }
 
 /// The unread part of a record that spans several decompressed pieces. Keys, values and headers are skipped, so none of them has
 /// to fit into memory.
 struct UnreadRecord<'s, 'a> {
-    stream: &'s mut Stream<'a>,
+    stream: &'s mut Decompressor<'a>,
     /// The number of bytes of the record that are not read yet.
     left: usize,
 }
 
 impl UnreadRecord<'_, '_> {
-    fn read_fields(&mut self) -> Result<CheckedFields, ReadError> {
+    fn read_fields(&mut self) -> Result<CheckedFields, RecordStreamError> {
         self.read(|rest| rest.byte())?;
         let (timestamp_delta, offset_delta) = (self.read(|rest| rest.varlong())?, self.read(|rest| rest.varint())?);
         let has_key = self.pass_nullable()?;
         self.pass_nullable()?;
-        let headers = usize::try_from(self.read(|rest| rest.varint())?).map_err(|_| Malformed::HeaderCount)?;
+        let headers = usize::try_from(self.read(|rest| rest.varint())?).map_err(|_| MalformedRecord::HeaderCount)?;
         // Each header has two lengths.
         if headers > self.left / 2 {
-            return Err(Malformed::HeaderCount.into());
+            return Err(MalformedRecord::HeaderCount.into());
         }
         for _ in 0..headers {
             if !self.pass_nullable()? {
-                return Err(Malformed::NegativeLength.into());
+                return Err(MalformedRecord::NegativeLength.into());
             }
             self.pass_nullable()?;
         }
         if self.left > 0 {
-            return Err(Malformed::TrailingBytes.into());
+            return Err(MalformedRecord::TrailingBytes.into());
         }
         Ok(CheckedFields { timestamp_delta, offset_delta, has_key })
     }
 
     /// Reads a number from the record. Its bytes may span two decompressed pieces.
-    fn read<T>(&mut self, number: impl Fn(&mut Cursor<'_>) -> Result<T, Malformed>) -> Result<T, ReadError> {
+    fn read<T>(
+        &mut self,
+        number: impl Fn(&mut ByteCursor<'_>) -> Result<T, MalformedRecord>,
+    ) -> Result<T, RecordStreamError> {
         loop {
             let unread = self.stream.unread();
             let unread = &unread[..unread.len().min(self.left)];
-            let mut cursor = Cursor::new(unread);
+            let mut cursor = ByteCursor::new(unread);
             match number(&mut cursor) {
                 Ok(number) => {
                     let len = unread.len() - cursor.remaining().len();
@@ -159,26 +166,26 @@ impl UnreadRecord<'_, '_> {
                     self.left -= len;
                     return Ok(number);
                 }
-                Err(Malformed::Truncated) if unread.len() < self.left && self.stream.more()? => {}
+                Err(MalformedRecord::Truncated) if unread.len() < self.left && self.stream.more()? => {}
                 Err(reason) => return Err(reason.into()),
             }
         }
     }
 
     /// Skips a length and as many bytes, such as a key or a value. Returns `false` if the length is -1, which stands for null.
-    fn pass_nullable(&mut self) -> Result<bool, ReadError> {
+    fn pass_nullable(&mut self) -> Result<bool, RecordStreamError> {
         let len = self.read(|rest| rest.varint())?;
         if len == -1 {
             return Ok(false);
         }
-        let mut len = usize::try_from(len).map_err(|_| Malformed::NegativeLength)?;
-        self.left = self.left.checked_sub(len).ok_or(Malformed::Truncated)?;
+        let mut len = usize::try_from(len).map_err(|_| MalformedRecord::NegativeLength)?;
+        self.left = self.left.checked_sub(len).ok_or(MalformedRecord::Truncated)?;
         while len > 0 {
             let passed = self.stream.unread().len().min(len);
             self.stream.pass(passed);
             len -= passed;
             if len > 0 && !self.stream.more()? {
-                return Err(Malformed::Truncated.into());
+                return Err(MalformedRecord::Truncated.into());
             }
         }
         Ok(true)

@@ -12,8 +12,8 @@ mod mutate;
 mod random;
 
 use record::{
-    Batch, BatchBuilder, Compression, Encoding, HEADER_LEN, Header, LeaderEpoch, Limits, Offset, ProducedBatch,
-    ProducerEpoch, ProducerId, Rules, STAMP_LEN, Timestamp, TimestampType,
+    Batch, BatchBuilder, Compression, CompressionSetting, DecompressionLimits, HEADER_LEN, Header, LeaderEpoch, Offset,
+    ProduceRules, ProducedBatch, ProducerEpoch, ProducerId, STAMP_LEN, Timestamp, TimestampType,
 };
 
 use counting::counted;
@@ -29,7 +29,7 @@ const NOW: i64 = 1_700_000_000_000;
 #[test]
 fn mutated_batches_are_accepted_or_rejected() {
     let run = Run::new("batch", 80_000);
-    let (mut taken, mut opened) = (0, 0);
+    let (mut taken, mut decompressed) = (0, 0);
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
         let bytes = damaged(&mut random);
@@ -42,19 +42,22 @@ fn mutated_batches_are_accepted_or_rejected() {
         taken += 1;
         check_stored(&batch, false);
         let (mut changed, mut left) = (batch.clone(), GRANTED_BYTES);
-        if rules.must_open(batch.header()) && record::open(&mut changed, &rules, &mut left).is_ok() {
-            opened += 1;
+        if rules.must_open(batch.header()) && record::decompress_and_check(&mut changed, &rules, &mut left).is_ok() {
+            decompressed += 1;
             check_stored(&changed, true);
         }
         assert!(left <= GRANTED_BYTES);
     }
     let some = run.cases() / 50..run.cases();
-    assert!(run.cases() < 1_000 || (some.contains(&taken) && some.contains(&opened)), "{taken} taken, {opened} opened");
+    assert!(
+        run.cases() < 1_000 || (some.contains(&taken) && some.contains(&decompressed)),
+        "{taken} taken, {decompressed} decompressed"
+    );
 }
 
 /// Reads the batches in `bytes` without checking them first, as a log or a consumer does. Must not panic or use too much memory.
 fn read(bytes: &[u8]) {
-    let limits = Limits { max_decompressed_bytes: GRANTED_BYTES, ..Limits::default() };
+    let limits = DecompressionLimits { max_decompressed_bytes: GRANTED_BYTES, ..DecompressionLimits::default() };
     for batch in record::batches(bytes).map_while(Result::ok) {
         let mut scratch = Vec::new();
         let count = batch.records(&limits, &mut scratch).map_or(0, |records| records.take_while(Result::is_ok).count());
@@ -72,23 +75,23 @@ fn check_stored(batch: &ProducedBatch<'_>, was_opened: bool) {
     assert!(stored.crc_ok() && stored.header().base_offset == Offset(5));
     if was_opened || stored.header().attributes.compression() == Ok(Compression::None) {
         let mut scratch = Vec::new();
-        let records = stored.records(&Limits::default(), &mut scratch).unwrap();
+        let records = stored.records(&DecompressionLimits::default(), &mut scratch).unwrap();
         let offsets: Vec<_> = records.map(|record| record.unwrap().offset.0).collect();
         assert_eq!(offsets, (5..stored.header().next_offset().0).collect::<Vec<_>>());
     }
 }
 
-fn rules(random: &mut Random) -> Rules {
+fn rules(random: &mut Random) -> ProduceRules {
     let timestamp_type = random.pick(&[TimestampType::CreateTime, TimestampType::LogAppendTime]);
     let codec = random.pick(&CODECS);
-    Rules {
+    ProduceRules {
         max_message_bytes: 1 << 16,
         max_segment_bytes: 1 << 16,
         now: Timestamp(NOW),
         timestamp_before_max_ms: i64::MAX,
         timestamp_after_max_ms: 3_600_000,
         timestamp_type,
-        encoding: (random.below(4) > 1).then(|| Encoding::of(codec)),
+        encoding: (random.below(4) > 1).then(|| CompressionSetting::of(codec)),
         keys_required: random.below(4) == 0,
         headers_are_right: random.below(4) == 0,
     }
@@ -114,7 +117,7 @@ fn damaged(random: &mut Random) -> Vec<u8> {
 fn below_its_codec(random: &mut Random, whole: &[u8]) -> Vec<u8> {
     let codec = Batch::parse(whole).unwrap().header().attributes.compression().unwrap();
     let mut records = Vec::new();
-    record::decompress(codec, &whole[HEADER_LEN..], &Limits::default(), &mut records).unwrap();
+    record::decompress(codec, &whole[HEADER_LEN..], &DecompressionLimits::default(), &mut records).unwrap();
     let mut body = Vec::new();
     record::compress(codec, &mutate(random, &records), &mut body);
     sealed(whole[..HEADER_LEN].to_vec(), &body)

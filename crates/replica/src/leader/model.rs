@@ -16,35 +16,35 @@ mod replica;
 mod safety_rules;
 mod simulation;
 
-use safety_rules::Rule;
-use simulation::World;
+use safety_rules::SafetyRule;
+use simulation::Simulation;
 
 /// All rules, each with a seed that is known to notice when it is broken.
-const RULES: [(Rule, u64); 16] = [
-    (Rule::RequestedReplicasCount, 8186),
-    (Rule::RemovedReplicasCountUntilTheAnswer, 110),
-    (Rule::TooFewCommitNothing, 7),
-    (Rule::NewcomersHaveCommittedRecords, 1557),
-    (Rule::NewcomersHaveOlderEpochs, 175),
-    (Rule::StaleBrokersAreIgnored, 33_633),
-    (Rule::FetchesBelongToOneEpoch, 651),
-    (Rule::UnclearRequestsStayOpen, 64_555),
-    (Rule::GreaterPartitionEpochWins, 27),
-    (Rule::EpochsDecideTruncation, 30),
-    (Rule::EarlierEpochsAreCompared, 19),
-    (Rule::OnlyThePresentLeaderAlters, 489),
-    (Rule::AlterationsNameThePresentState, 8141),
-    (Rule::FencedBrokersDoNotJoin, 9),
-    (Rule::RestartedBrokersDoNotJoin, 9945),
-    (Rule::UncleanReplicasAreNotEligible, 562),
+const RULES: [(SafetyRule, u64); 16] = [
+    (SafetyRule::RequestedReplicasCount, 8186),
+    (SafetyRule::RemovedReplicasCountUntilTheAnswer, 110),
+    (SafetyRule::TooFewCommitNothing, 7),
+    (SafetyRule::JoiningFollowersHaveCommittedRecords, 1557),
+    (SafetyRule::JoiningFollowersHaveOlderEpochs, 175),
+    (SafetyRule::StaleBrokersAreIgnored, 33_633),
+    (SafetyRule::FetchesBelongToOneEpoch, 651),
+    (SafetyRule::UnclearRequestsStayOpen, 64_555),
+    (SafetyRule::GreaterPartitionEpochWins, 27),
+    (SafetyRule::EpochsDecideTruncation, 30),
+    (SafetyRule::EarlierEpochsAreCompared, 19),
+    (SafetyRule::OnlyThePresentLeaderAlters, 489),
+    (SafetyRule::AlterationsNameThePresentState, 8141),
+    (SafetyRule::FencedBrokersDoNotJoin, 9),
+    (SafetyRule::RestartedBrokersDoNotJoin, 9945),
+    (SafetyRule::UncleanReplicasAreNotEligible, 562),
 ];
 
 /// The number of seeds that are tried for each rule if the known one notices nothing.
 const SEARCHED: u64 = 100_000;
 
 /// Runs the partition of one seed. Returns the number of committed records, or the violation.
-fn run(seed: u64, broken: Option<Rule>) -> Result<usize, String> {
-    let mut world = World::new(seed, broken);
+fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, String> {
+    let mut world = Simulation::new(seed, broken);
     for _ in 0..1000 {
         world.step()?;
     }

@@ -17,8 +17,14 @@ fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
-fn term(partition_epoch: i32, isr: &[i32]) -> Term {
-    Term { leader_epoch: LeaderEpoch(5), partition_epoch, replicas: ids(&[1, 2, 3]), adding: Vec::new(), isr: ids(isr) }
+fn term(partition_epoch: i32, isr: &[i32]) -> PartitionState {
+    PartitionState {
+        leader_epoch: LeaderEpoch(5),
+        partition_epoch,
+        replicas: ids(&[1, 2, 3]),
+        adding: Vec::new(),
+        isr: ids(isr),
+    }
 }
 
 /// Returns the leader on broker 1, with followers on the brokers 2 and 3. It is elected at 0 s, in partition epoch 7.
@@ -274,7 +280,7 @@ fn the_greater_partition_epoch_wins_in_either_order() {
         leader.update(of_request.clone(), at(2));
         leader.altered(&request, accepted.clone());
         assert_eq!(leader.in_sync(), ids(&[1]));
-        leader.update(Term { leader_epoch: LeaderEpoch(4), ..term(99, &[3]) }, at(2));
+        leader.update(PartitionState { leader_epoch: LeaderEpoch(4), ..term(99, &[3]) }, at(2));
         assert_eq!(leader.in_sync(), ids(&[1]), "metadata of another leader epoch are for another leader");
     }
 }
@@ -284,7 +290,7 @@ fn replicas_are_added_and_removed() {
     let mut leader = leader(&[1, 2, 3]);
     leader.fetched(&fetch(2, 40, 40), at(1)).unwrap();
     let replicas = ids(&[4, 1, 2]);
-    leader.update(Term { replicas, ..term(8, &[1, 2]) }, at(1));
+    leader.update(PartitionState { replicas, ..term(8, &[1, 2]) }, at(1));
     assert_eq!(leader.high_watermark(position(40), 2), position(40));
     assert_eq!(leader.fetched(&fetch(3, 40, 40), at(1)), Err(FetchError::UnknownFollower));
     assert_eq!(leader.fetched(&fetch(4, 40, 40), at(1)), Ok(()));
@@ -303,7 +309,7 @@ fn a_fetch_that_cannot_be_true_changes_nothing() {
     for (lie, error) in cases {
         let mut leader = leader(&[1, 2]);
         leader.fetched(&fetch(2, 20, 40), at(1)).unwrap();
-        let before: Vec<Progress> = leader.followers().collect();
+        let before: Vec<FollowerProgress> = leader.followers().collect();
         assert_eq!(leader.fetched(&lie, at(2)), Err(error));
         assert!(leader.followers().eq(before));
         assert_eq!(leader.high_watermark(position(40), 2), position(20));
@@ -316,7 +322,7 @@ fn an_older_fetch_that_arrives_late_changes_nothing() {
     let mut leader = leader(&[1, 2]);
     let with_start = |fetch, log_start| FollowerFetch { log_start: Offset(log_start), ..fetch };
     leader.fetched(&with_start(fetch(2, 40, 40), 5), at(1)).unwrap();
-    let before: Vec<Progress> = leader.followers().collect();
+    let before: Vec<FollowerProgress> = leader.followers().collect();
     leader.fetched(&with_start(fetch(2, 20, 40), 0), at(2)).unwrap();
     assert!(leader.followers().eq(before));
     assert_eq!(wanted(&mut leader, 40, at(1_000)), None);
@@ -361,7 +367,7 @@ fn a_fetch_without_a_broker_epoch_does_not_count() {
         let mut leader = leader(&[1, 3]);
         leader.fetched(&fetch(3, 40, 40), at(1)).unwrap();
         noted.into_iter().for_each(|end| leader.fetched(&fetch(2, end, 40), at(1)).unwrap());
-        let before: Vec<Progress> = leader.followers().collect();
+        let before: Vec<FollowerProgress> = leader.followers().collect();
         leader.fetched(&without_epoch(late), at(2)).unwrap();
         assert!(leader.followers().eq(before), "{noted:?} {late}");
         assert_eq!(wanted(&mut leader, 40, at(2)), noted.map(|_| vec![1, 3, 2]), "{noted:?} {late}");
@@ -421,7 +427,7 @@ fn tombstones_wait_for_a_follower_only_while_it_copies_the_log() {
 #[test]
 fn added_replicas_count_as_soon_as_the_controller_may_have_ended_the_reassignment() {
     let mut leader = leader(&[1]);
-    leader.update(Term { adding: ids(&[2, 3]), ..term(8, &[1]) }, at(1));
+    leader.update(PartitionState { adding: ids(&[2, 3]), ..term(8, &[1]) }, at(1));
     for (follower, isr, partition_epoch, established) in [(2, &[1, 2][..], 9, 1), (3, &[1, 2, 3], 10, 3)] {
         leader.fetched(&fetch(follower, 20, 20), at(1)).unwrap();
         let joining = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();

@@ -6,8 +6,8 @@ use siphasher::sip128::Hash128;
 use super::error::CompactionError;
 use super::key_map::KeyMap;
 use super::segment_reader::RECORD_LIMITS;
-use super::transactions::SeenTransactions;
-use crate::producers::LastBatches;
+use super::transactions::TransactionTracker;
+use crate::producers::LastProducerBatches;
 
 /// The last offset of each key in a part of a log. Records of that part and below it are kept only if they are the last ones of
 /// their keys.
@@ -20,7 +20,7 @@ pub(crate) struct MappedKeys {
 
 /// The decision on a batch.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum BatchDecision {
     /// The batch loses nothing and is copied byte for byte.
     Keep,
     /// The batch is written anew with these bytes.
@@ -29,7 +29,7 @@ pub(crate) enum Verdict {
     Drop,
 }
 
-struct FoundRecord {
+struct RecordSummary {
     offset: Offset,
     /// The hash of the key; `None` without a key.
     key: Option<Hash128>,
@@ -37,7 +37,7 @@ struct FoundRecord {
 }
 
 /// The rules and the state that decide which records a compaction keeps.
-pub(crate) struct Filter<'a> {
+pub(crate) struct RecordFilter<'a> {
     pub(crate) mapped: &'a MappedKeys,
     pub(crate) now: Timestamp,
     /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first compaction.
@@ -45,22 +45,22 @@ pub(crate) struct Filter<'a> {
     /// `true` if tombstones and markers stay even after their delete horizons.
     pub(crate) keeps_deletions: bool,
     /// The last batch of each producer, which stays without its records so that the log still tells the producer's state.
-    pub(crate) last_batches: &'a LastBatches,
+    pub(crate) last_batches: &'a LastProducerBatches,
     /// The end of the part of the log that may be compacted. The batch before it stays, so that consumers get there.
     pub(crate) end: Offset,
-    pub(crate) transactions: SeenTransactions,
+    pub(crate) transactions: TransactionTracker,
 }
 
-impl Filter<'_> {
+impl RecordFilter<'_> {
     /// Decides on the next batch of the log. `scratch` is a buffer that all batches use one after the other.
-    pub(crate) fn judge(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, CompactionError> {
+    pub(crate) fn judge(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, CompactionError> {
         let header = batch.header();
         let base_offset = header.base_offset;
         let judged = match header.attributes.is_control() {
             true => self.judge_control(batch, scratch),
             false if self.transactions.see_data(batch) => Ok(self.without_records(header)),
             // Nothing is known of these keys yet.
-            false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(Verdict::Keep),
+            false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(BatchDecision::Keep),
             false => self.judge_data(batch, scratch),
         };
         self.transactions.check()?;
@@ -69,39 +69,39 @@ impl Filter<'_> {
 
     /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one (KAFKA-8522). The
     /// marker gets a delete horizon once all batches of the transaction are gone, and goes at that time.
-    fn judge_control(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RecordError> {
+    fn judge_control(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, RecordError> {
         let header = batch.header();
         let is_needed = !self.transactions.see_control(batch)?;
         match header.delete_horizon() {
             _ if header.record_count == 0 => Ok(self.without_records(header)),
             // Consumers need the marker as long as the log has a batch of its transaction.
-            _ if is_needed => Ok(Verdict::Keep),
+            _ if is_needed => Ok(BatchDecision::Keep),
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
-            Some(_) => Ok(Verdict::Keep),
+            Some(_) => Ok(BatchDecision::Keep),
             // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the marker.
             None => {
-                let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+                let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
                 let all = vec![true; header.record_count as usize];
-                records.rebuild(&all, Some(self.new_horizon())).map(Verdict::Replace)
+                records.rebuild(&all, Some(self.new_horizon())).map(BatchDecision::Replace)
             }
         }
     }
 
-    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RecordError> {
+    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, RecordError> {
         let header = batch.header();
-        let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+        let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
         let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| !self.has_passed(horizon));
         let mut found = Vec::new();
         for record in records.iter() {
             let record = record?;
             let key = record.key.map(|key| self.mapped.keys.hash(key));
-            found.push(FoundRecord { offset: record.offset, key, is_tombstone: record.value.is_none() });
+            found.push(RecordSummary { offset: record.offset, key, is_tombstone: record.value.is_none() });
         }
         self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
         // A follower may have copied a delete horizon together with earlier records of the key.
         let is_expired =
-            |record: &FoundRecord| record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end;
-        let is_kept = |record: &FoundRecord| self.is_last_of_key(record) && !is_expired(record);
+            |record: &RecordSummary| record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end;
+        let is_kept = |record: &RecordSummary| self.is_last_of_key(record) && !is_expired(record);
         let keeps: Vec<bool> = found.iter().map(is_kept).collect();
         let has_tombstone = found.iter().zip(&keeps).any(|(record, is_kept)| record.is_tombstone && *is_kept);
         if !keeps.contains(&true) {
@@ -111,25 +111,25 @@ impl Filter<'_> {
         let is_mapped = header.last_offset() < self.mapped.end;
         let needs_horizon = has_tombstone && is_mapped && header.delete_horizon().is_none();
         match needs_horizon {
-            false if !keeps.contains(&false) => Ok(Verdict::Keep),
-            _ => records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(Verdict::Replace),
+            false if !keeps.contains(&false) => Ok(BatchDecision::Keep),
+            _ => records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(BatchDecision::Replace),
         }
     }
 
     /// Returns whether no later record has the same key, as far as that is known. A record without a key is the last one of none.
-    fn is_last_of_key(&self, record: &FoundRecord) -> bool {
+    fn is_last_of_key(&self, record: &RecordSummary) -> bool {
         let is_last = |key| self.mapped.keys.get(key).is_none_or(|last| record.offset >= last);
         record.offset >= self.mapped.end || record.key.is_some_and(is_last)
     }
 
     /// Decides on a batch that has no records any more. It stays, empty, if the state of its producer or the end of the compacted part
     /// depends on it.
-    fn without_records(&self, header: &BatchHeader) -> Verdict {
+    fn without_records(&self, header: &BatchHeader) -> BatchDecision {
         let stays = self.last_batches.has(header) || header.next_offset() == self.end;
         match stays {
-            true if header.record_count == 0 => Verdict::Keep,
-            true => Verdict::Replace(emptied(header)),
-            false => Verdict::Drop,
+            true if header.record_count == 0 => BatchDecision::Keep,
+            true => BatchDecision::Replace(emptied(header)),
+            false => BatchDecision::Drop,
         }
     }
 

@@ -7,7 +7,7 @@ use crate::config::LogConfig;
 
 /// The properties of a segment that decide whether it is merged with its neighbours.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Mergeable {
+pub(crate) struct SegmentSizes {
     pub(crate) base_offset: Offset,
     /// The base offset of the next segment.
     pub(crate) end: Offset,
@@ -19,9 +19,9 @@ pub(crate) struct Mergeable {
 
 /// Returns the number of segments in each group. A group has neighbours that fit into one segment together, by their size, their
 /// indexes and the range of their offsets. An offset must not be 2^31 or more above the base offset of its segment (KAFKA-6264).
-pub(crate) fn sizes(segments: &[Mergeable], config: &LogConfig) -> Vec<usize> {
+pub(crate) fn sizes(segments: &[SegmentSizes], config: &LogConfig) -> Vec<usize> {
     let mut sizes: Vec<usize> = Vec::new();
-    let mut group: Option<Mergeable> = None;
+    let mut group: Option<SegmentSizes> = None;
     for segment in segments {
         match group.as_mut().filter(|group| fits(group, segment, config)) {
             Some(group) => {
@@ -38,7 +38,7 @@ pub(crate) fn sizes(segments: &[Mergeable], config: &LogConfig) -> Vec<usize> {
     sizes
 }
 
-fn fits(group: &Mergeable, next: &Mergeable, config: &LogConfig) -> bool {
+fn fits(group: &SegmentSizes, next: &SegmentSizes, config: &LogConfig) -> bool {
     let bytes = u64::from(group.bytes) + u64::from(next.bytes);
     let last_offset = next.end + -1;
     bytes <= u64::from(config.segment_bytes)
@@ -57,7 +57,7 @@ mod tests {
     /// Returns the group sizes of segments with these base offsets and sizes, with indexes of a tenth of the size.
     fn grouped(segments: &[(i64, u32)], end: i64) -> Vec<usize> {
         let ends = segments[1..].iter().map(|(base, _)| *base).chain([end]);
-        let segments = segments.iter().zip(ends).map(|(&(base, bytes), end)| Mergeable {
+        let segments = segments.iter().zip(ends).map(|(&(base, bytes), end)| SegmentSizes {
             base_offset: Offset(base),
             end: Offset(end),
             bytes,

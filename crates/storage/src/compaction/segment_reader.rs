@@ -5,26 +5,26 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use host::File;
-use record::{Batch, BatchHeader, HEADER_LEN, Limits};
+use record::{Batch, BatchHeader, DecompressionLimits, HEADER_LEN};
 
 use super::error::CompactionError;
 use crate::segment::Segment;
 use crate::segment::header_scan::is_plausible;
 
 /// The limits for the records of a stored batch. Produce has checked the ratio of their sizes where it mattered.
-pub(crate) const RECORD_LIMITS: Limits =
-    Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: usize::MAX };
+pub(crate) const RECORD_LIMITS: DecompressionLimits =
+    DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: usize::MAX };
 
 /// A function that is told the number of bytes before they are read or written. It waits until the budget for I/O allows them. Its
 /// error `Interrupted` ends the compaction.
-pub type Pace<'a> = &'a dyn Fn(u64) -> io::Result<()>;
+pub type IoThrottle<'a> = &'a dyn Fn(u64) -> io::Result<()>;
 
 /// The batches of a sealed segment, one after the other. Their checksums are verified.
-pub(crate) struct SegmentSource<'a> {
+pub(crate) struct SegmentBatchReader<'a> {
     segment: &'a Segment,
     file: Arc<File>,
-    cache: CacheCare,
-    pace: Pace<'a>,
+    cache: PageCacheEvictor,
+    pace: IoThrottle<'a>,
     /// The number of bytes that one read should return.
     buffer_bytes: u32,
     buffer: Vec<u8>,
@@ -36,18 +36,18 @@ pub(crate) struct SegmentSource<'a> {
     len: u32,
 }
 
-impl<'a> SegmentSource<'a> {
+impl<'a> SegmentBatchReader<'a> {
     /// Opens the sealed segment and begins at the batch at `position`.
     pub(crate) fn open(
         segment: &'a Segment,
         position: u32,
         buffer_bytes: u32,
-        pace: Pace<'a>,
-    ) -> Result<SegmentSource<'a>, CompactionError> {
+        pace: IoThrottle<'a>,
+    ) -> Result<SegmentBatchReader<'a>, CompactionError> {
         if let Some(damage) = segment.damage().first() {
             return Err(CompactionError::Damaged { segment: damage.segment, position: damage.position });
         }
-        SegmentSource::part(segment, position..segment.sealed_size().unwrap_or_default(), buffer_bytes, pace)
+        SegmentBatchReader::part(segment, position..segment.sealed_size().unwrap_or_default(), buffer_bytes, pace)
     }
 
     /// Opens a part of the sealed segment that begins and ends between two batches, and has no damage.
@@ -55,13 +55,13 @@ impl<'a> SegmentSource<'a> {
         segment: &'a Segment,
         positions: Range<u32>,
         buffer_bytes: u32,
-        pace: Pace<'a>,
-    ) -> Result<SegmentSource<'a>, CompactionError> {
+        pace: IoThrottle<'a>,
+    ) -> Result<SegmentBatchReader<'a>, CompactionError> {
         let file = segment.log().map_err(|error| segment.read_error(error))?;
-        let cache = CacheCare::new(segment, &file, positions.clone())?;
+        let cache = PageCacheEvictor::new(segment, &file, positions.clone())?;
         let (Range { start: position, end: len }, buffer_bytes) = (positions, buffer_bytes.max(1));
         let (buffer, buffered_from) = (Vec::new(), position);
-        Ok(SegmentSource { segment, file, cache, pace, buffer_bytes, buffer, buffered_from, position, len })
+        Ok(SegmentBatchReader { segment, file, cache, pace, buffer_bytes, buffer, buffered_from, position, len })
     }
 
     /// Returns the next batch of the segment, or `None` at its end.
@@ -103,7 +103,7 @@ impl<'a> SegmentSource<'a> {
 }
 
 /// Removes from the page cache what only the compaction has read, so that the records that clients read stay there.
-struct CacheCare {
+struct PageCacheEvictor {
     file: Arc<File>,
     /// The position in the file at which the first piece begins.
     from: u32,
@@ -116,9 +116,9 @@ struct CacheCare {
 /// The size of a piece of a file, for each of which the kernel is asked whether clients use it.
 const PIECE_BYTES: u32 = 1 << 20;
 
-impl CacheCare {
+impl PageCacheEvictor {
     /// Notes which pieces of the file are in the page cache at `positions`. If the system doesn't report that, all pieces stay there.
-    fn new(segment: &Segment, file: &Arc<File>, positions: Range<u32>) -> io::Result<CacheCare> {
+    fn new(segment: &Segment, file: &Arc<File>, positions: Range<u32>) -> io::Result<PageCacheEvictor> {
         let reports = !positions.is_empty() && segment.files().open_files().reports_cached(file, 0)?;
         let pieces = if reports { positions.len().div_ceil(PIECE_BYTES as usize) } else { 0 };
         let was_cached = |piece: usize| {
@@ -127,7 +127,7 @@ impl CacheCare {
             file.cached_bytes(position, len) != Some(0)
         };
         let was_cached = (0..pieces).map(was_cached).collect();
-        Ok(CacheCare { file: Arc::clone(file), from: positions.start, was_cached, released: 0 })
+        Ok(PageCacheEvictor { file: Arc::clone(file), from: positions.start, was_cached, released: 0 })
     }
 
     /// Removes the pieces before `position` from the page cache, except for those that were there before.

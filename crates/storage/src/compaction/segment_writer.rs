@@ -4,28 +4,28 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::{File, Open};
+use host::{File, OpenMode};
 use record::{Batch, BatchHeader, Offset};
 
 use super::error::CompactionError;
-use super::segment_reader::Pace;
+use super::segment_reader::IoThrottle;
 use crate::files;
 use crate::log_dir::LogDir;
 use crate::segment::index::{self, OffsetEntry, TimeEntry};
 use crate::segment::indexer::Indexer;
 use crate::segment::{ClosedSegment, Segment};
 use crate::shared_log::SharedLog;
-use crate::transactions::{AbortedTransaction, IndexNote, encode_aborted};
+use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
 
 /// The suffix in the names of files that a compaction has not finished.
 pub(crate) const CLEANED: &str = ".cleaned";
 
 /// The compacted segment that a compaction is writing. Its files are created when it first differs from the segment that it replaces.
-pub(crate) struct Output<'a> {
+pub(crate) struct CleanedSegmentWriter<'a> {
     dir: &'a LogDir,
     shared: &'a SharedLog,
     first: &'a Arc<Segment>,
-    pace: Pace<'a>,
+    pace: IoThrottle<'a>,
     buffer_bytes: u32,
     /// The file of batches, if it was created.
     file: Option<File>,
@@ -40,7 +40,7 @@ pub(crate) struct Output<'a> {
     times: Vec<TimeEntry>,
 }
 
-impl<'a> Output<'a> {
+impl<'a> CleanedSegmentWriter<'a> {
     /// Begins a segment that replaces `first` and perhaps the ones behind it.
     pub(crate) fn new(
         dir: &'a LogDir,
@@ -48,12 +48,25 @@ impl<'a> Output<'a> {
         first: &'a Arc<Segment>,
         buffer_bytes: u32,
         index_interval_bytes: u32,
-        pace: Pace<'a>,
-    ) -> Output<'a> {
+        pace: IoThrottle<'a>,
+    ) -> CleanedSegmentWriter<'a> {
         let indexer = Indexer::new(first.base_offset, index_interval_bytes);
         let (offsets, times, buffer) = (Vec::new(), Vec::new(), Vec::new());
         let (file, unchanged, len) = (None, 0, 0);
-        Output { dir, shared, first, pace, buffer_bytes, file, unchanged, buffer, len, indexer, offsets, times }
+        CleanedSegmentWriter {
+            dir,
+            shared,
+            first,
+            pace,
+            buffer_bytes,
+            file,
+            unchanged,
+            buffer,
+            len,
+            indexer,
+            offsets,
+            times,
+        }
     }
 
     /// Adds a batch that stays as it is.
@@ -108,7 +121,7 @@ impl<'a> Output<'a> {
         }
         let path = cleaned_path(files.dir(), self.first.base_offset, extension);
         // A failed attempt may have left a longer file of this name.
-        let created = self.dir.disk().open(&path, Open::Create).and_then(|file| file.set_len(0).map(|()| file));
+        let created = self.dir.disk().open(&path, OpenMode::Create).and_then(|file| file.set_len(0).map(|()| file));
         Ok(self.dir.watch(created)?)
     }
 
@@ -154,7 +167,7 @@ impl<'a> Output<'a> {
             && (!aborted.is_empty() || self.first.transactions.has_any()?)
         {
             let entries = encode_aborted(aborted);
-            indexes.push((files::TXN_NOTE, IndexNote::of(aborted.len(), &entries).encode()));
+            indexes.push((files::TXN_NOTE, TxnIndexChecksum::of(aborted.len(), &entries).encode()));
             indexes.push((files::TXN_INDEX, entries));
         }
         for (extension, bytes) in indexes {

@@ -11,11 +11,11 @@ use crate::transactions::AbortedTransaction;
 
 /// The transactions whose batches a compaction has read so far, and whose markers it has not reached yet.
 #[derive(Debug, Default)]
-pub(crate) struct SeenTransactions {
+pub(crate) struct TransactionTracker {
     /// The aborted transactions whose first batches are still to come, ordered by their first offsets.
     upcoming: VecDeque<AbortedTransaction>,
     /// The aborted transactions that have begun, by their producers.
-    aborting: BTreeMap<ProducerId, Aborting>,
+    aborting: BTreeMap<ProducerId, AbortingTransaction>,
     /// The producers whose present transaction is committed and still has batches in the log.
     committing: BTreeSet<ProducerId>,
     /// The aborted transactions that still had batches in the log, up to the markers read so far.
@@ -25,7 +25,7 @@ pub(crate) struct SeenTransactions {
 }
 
 #[derive(Debug)]
-struct Aborting {
+struct AbortingTransaction {
     transaction: AbortedTransaction,
     /// `true` if the log still has a batch of the transaction.
     has_batches: bool,
@@ -35,11 +35,11 @@ struct Aborting {
 const ABORT: [u8; 2] = [0, 0];
 const COMMIT: [u8; 2] = [0, 1];
 
-impl SeenTransactions {
+impl TransactionTracker {
     /// Begins with the first batch of a log whose aborted transactions are `aborted`.
-    pub(crate) fn new(mut aborted: Vec<AbortedTransaction>) -> SeenTransactions {
+    pub(crate) fn new(mut aborted: Vec<AbortedTransaction>) -> TransactionTracker {
         aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
-        SeenTransactions { upcoming: aborted.into(), ..SeenTransactions::default() }
+        TransactionTracker { upcoming: aborted.into(), ..TransactionTracker::default() }
     }
 
     /// Takes note of the next batch, which is no control batch. Returns whether its transaction was aborted.
@@ -101,7 +101,7 @@ impl SeenTransactions {
     fn advance_to(&mut self, header: &BatchHeader) {
         while let Some(transaction) = self.upcoming.pop_front_if(|next| next.first_offset <= header.last_offset()) {
             if transaction.last_offset >= header.base_offset {
-                let begun = Aborting { transaction, has_batches: false };
+                let begun = AbortingTransaction { transaction, has_batches: false };
                 self.aborting.entry(transaction.producer_id).or_insert(begun);
             }
         }

@@ -1,7 +1,7 @@
 //! The file `offset-gaps` in the directory of a log: it says that the offsets of the log may have gaps.
 //!
 //! Without the file, a gap is a write that a power failure took. A log gets gaps in three ways: it copies those of its leader (see
-//! `log/append_finished.rs`), its records are compacted, or another program, such as Apache Kafka, wrote it. For a compaction the file also has an offset. Below it, even segments may
+//! `log/append_as_follower.rs`), its records are compacted, or another program, such as Apache Kafka, wrote it. For a compaction the file also has an offset. Below it, even segments may
 //! end before the next one begins, and all records were on disk when the offset was written.
 //!
 //! ```text

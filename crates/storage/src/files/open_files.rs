@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use arc_swap::ArcSwapOption;
-use host::{CacheMisses, Disk, File, Open};
+use host::{CacheMisses, Disk, File, OpenMode};
 use record::Offset;
 
 use super::SegmentFileKind;
@@ -45,17 +45,17 @@ pub(crate) struct OpenFiles {
     open: AtomicUsize,
     /// `true` if the system reports which bytes of the segment files are in the page cache. Unset until that was tested.
     reports_cached: OnceLock<bool>,
-    queues: Mutex<Queues>,
+    queues: Mutex<EvictionQueues>,
 }
 
 /// All open files of a log directory, and some that were closed since, in the order in which they are considered for closing.
 #[derive(Debug, Default)]
-struct Queues {
-    indexes: Queue,
-    logs: Queue,
+struct EvictionQueues {
+    indexes: EvictionQueue,
+    logs: EvictionQueue,
 }
 
-type Queue = VecDeque<Weak<FileSlot>>;
+type EvictionQueue = VecDeque<Weak<FileSlot>>;
 
 /// The default limit of open files in one log directory.
 pub(crate) const OPEN_FILES_MAX: usize = 4096;
@@ -135,7 +135,7 @@ impl OpenFiles {
     }
 
     /// Opens the file `path`. If the process has no descriptor left, closes some files of this log directory and tries once more.
-    fn open(&self, path: &Path, how: Open) -> io::Result<File> {
+    fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
         match self.disk.open(path, how) {
             Err(error) if is_out_of_descriptors(&error) => {
                 let some = (self.count() / 8).max(8);
@@ -172,10 +172,10 @@ impl OpenFiles {
 
     /// Closes files of the log directory until `count` are open. Returns them, so that the caller closes the last handles after
     /// it has released the lock.
-    fn close_down_to(&self, queues: &mut Queues, count: usize) -> Vec<Arc<File>> {
+    fn close_down_to(&self, queues: &mut EvictionQueues, count: usize) -> Vec<Arc<File>> {
         let mut closed = Vec::new();
         let has_many_indexes = queues.indexes.len() * INDEX_SHARE > self.max;
-        let Queues { indexes, logs } = queues;
+        let EvictionQueues { indexes, logs } = queues;
         for queue in if has_many_indexes { [indexes, logs] } else { [logs, indexes] } {
             // Other threads that use the files could otherwise keep this loop running.
             let mut steps = 2 * queue.len();
@@ -197,7 +197,7 @@ impl OpenFiles {
     }
 
     /// Removes closed files from the queues of files to close next, if most files there are closed.
-    fn sweep(&self, queues: &mut Queues) {
+    fn sweep(&self, queues: &mut EvictionQueues) {
         if queues.len() <= 2 * self.count() + QUEUE_SLACK {
             return;
         }
@@ -211,7 +211,7 @@ impl OpenFiles {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Queues> {
+    fn lock(&self) -> MutexGuard<'_, EvictionQueues> {
         self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -221,8 +221,8 @@ const QUEUE_SLACK: usize = 64;
 /// before files of batches.
 const INDEX_SHARE: usize = 8;
 
-impl Queues {
-    fn of(&mut self, kind: SegmentFileKind) -> &mut Queue {
+impl EvictionQueues {
+    fn of(&mut self, kind: SegmentFileKind) -> &mut EvictionQueue {
         match kind {
             SegmentFileKind::Log => &mut self.logs,
             SegmentFileKind::OffsetIndex | SegmentFileKind::TimeIndex | SegmentFileKind::TransactionIndex => {
@@ -321,7 +321,7 @@ impl LazyFile {
     /// # Errors
     /// `NotFound` also if the file was given up ([`LazyFile::is_given_up`]) and is not there under its new name.
     pub(crate) fn file(&self) -> io::Result<Arc<File>> {
-        self.opened(Open::ReadWrite)
+        self.opened(OpenMode::ReadWrite)
     }
 
     /// Fills `buffer` from `position` of the file, which is opened if necessary.
@@ -345,16 +345,16 @@ impl LazyFile {
     pub(crate) fn open_uncounted(&self) -> io::Result<Arc<File>> {
         match self.0.file.load_full() {
             Some(file) => Ok(file),
-            None => self.0.open(|path| self.0.log.disk().open(path, Open::Read)).map(Arc::new),
+            None => self.0.open(|path| self.0.log.disk().open(path, OpenMode::Read)).map(Arc::new),
         }
     }
 
     /// Returns this file, and opens it first if it is closed. Creates it if it is missing.
     pub(crate) fn create(&self) -> io::Result<Arc<File>> {
-        self.opened(Open::Create)
+        self.opened(OpenMode::Create)
     }
 
-    fn opened(&self, how: Open) -> io::Result<Arc<File>> {
+    fn opened(&self, how: OpenMode) -> io::Result<Arc<File>> {
         let Some(file) = self.0.file.load_full() else {
             let opened = self.0.open(|path| self.0.log.open_files.open(path, how))?;
             return Ok(self.0.log.open_files.install(&self.0, opened.counting_misses(&self.0.log.misses)));

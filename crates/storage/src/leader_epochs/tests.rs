@@ -1,4 +1,4 @@
-use host::{Open, SimDisk};
+use host::{OpenMode, SimDisk};
 
 use super::*;
 
@@ -31,7 +31,7 @@ fn the_checkpoint_is_kafkas_and_garbage_is_as_good_as_none() {
     assert_eq!(disk.read(&path).unwrap(), b"0\n2\n2 0\n6 9\n");
     assert_eq!(LeaderEpochs::load(&disk, dir).unwrap(), Some(epochs(&[(2, 0), (6, 9)])));
     for garbage in ["", "0\n2\n2 0\n", "0\n2\n6 9\n2 0\n", "0\n1\n2 0 0\n", "\0\0\0"] {
-        let file = disk.open(&path, Open::ReadWrite).unwrap();
+        let file = disk.open(&path, OpenMode::ReadWrite).unwrap();
         file.set_len(0).unwrap();
         file.write_all_at(garbage.as_bytes(), 0).unwrap();
         assert_eq!(LeaderEpochs::load(&disk, dir).unwrap(), None, "{garbage:?}");

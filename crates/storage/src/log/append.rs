@@ -16,7 +16,7 @@ use crate::log_position::LogPosition;
 use crate::producers::{SequenceCheck, SequenceError, snapshot};
 use crate::segment::Segment;
 use crate::segment::active::ActiveSegment;
-use crate::segment::pending_batches::BatchGroup;
+use crate::segment::pending_batches::PendingBatches;
 
 /// The result of appending one batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub enum AppendOutcome {
 
 /// The results of one append, one for each batch and in their order. Up to four need no allocation; most appends have no more
 /// batches.
-pub type Outcomes = SmallVec<[AppendOutcome; 4]>;
+pub type AppendOutcomes = SmallVec<[AppendOutcome; 4]>;
 
 /// The error of an operation that changes a log. Records that were acknowledged before are not affected.
 #[derive(Debug, thiserror::Error)]
@@ -76,7 +76,7 @@ impl Log {
         batches: &[ProducedBatch<'_>],
         epoch: LeaderEpoch,
         now: Timestamp,
-        outcomes: &mut Outcomes,
+        outcomes: &mut AppendOutcomes,
     ) -> Result<(), AppendError> {
         self.dir.check()?;
         if let Some(first) = batches.first() {
@@ -142,9 +142,9 @@ impl Log {
         batches: &[ProducedBatch<'_>],
         epoch: LeaderEpoch,
         now: Timestamp,
-        outcomes: &mut Outcomes,
+        outcomes: &mut AppendOutcomes,
     ) -> io::Result<()> {
-        let mut group = BatchGroup::default();
+        let mut group = PendingBatches::default();
         for batch in batches {
             // Each batch is checked against the state after the one before, although that isn't written yet.
             outcomes.push(match self.check(batch.header()) {
@@ -168,7 +168,7 @@ impl Log {
         batch: &'b ProducedBatch<'b>,
         epoch: LeaderEpoch,
         now: Timestamp,
-        group: &mut BatchGroup<'b>,
+        group: &mut PendingBatches<'b>,
     ) -> io::Result<Offset> {
         let base_offset = self.next_offset;
         if self.active.is_full_for(group.len(), batch.header(), base_offset, &self.config, now) {
@@ -186,7 +186,7 @@ impl Log {
     }
 
     /// Writes the batches of `group` to the active segment, and empties the group.
-    fn write(&mut self, group: &mut BatchGroup<'_>, now: Timestamp) -> io::Result<()> {
+    fn write(&mut self, group: &mut PendingBatches<'_>, now: Timestamp) -> io::Result<()> {
         self.active.write(group.headers(), &mut group.slices(), now)?;
         group.clear();
         Ok(())

@@ -118,7 +118,7 @@ impl Log {
         let reserved = self.reserve(batches.len() as u64, &first, first.base_offset, now);
         self.refusable(reserved)?;
         let end = self.next_offset;
-        if let Err(error) = self.write_finished(batches, now) {
+        if let Err(error) = self.write_replicated(batches, now) {
             let undone = self.undo_to(end, error);
             return self.refusable(undone);
         }
@@ -126,7 +126,7 @@ impl Log {
         Ok(())
     }
 
-    fn write_finished(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<()> {
+    fn write_replicated(&mut self, mut batches: &[u8], now: Timestamp) -> io::Result<()> {
         // The number of bytes at the start of `batches` that the next write stores in the active segment.
         let mut len = 0;
         for batch in whole_batches(batches) {

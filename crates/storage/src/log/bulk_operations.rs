@@ -7,14 +7,14 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use host::Open;
+use host::OpenMode;
 use record::Uuid;
 
 use super::{CloseError, Log};
 use crate::config::LogConfig;
 use crate::files::partition_metadata;
 use crate::log_dir::{LastStop, LogDir, LogDirFailed};
-use crate::recovery::{self, Durability, OpenError, Recovered, Syncs};
+use crate::recovery::{self, Durability, OpenError, RecoveredLog, RecoverySyncMode};
 
 /// The name, topic and settings of a log that is to be created.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ pub struct OpenProgress {
 /// a few, because other programs may have written much to it.
 const FEW: usize = 4;
 
-type Opened = Result<Recovered, OpenError>;
+type OpenResult = Result<RecoveredLog, OpenError>;
 
 impl LogDir {
     /// Opens the logs with the names and settings in `wanted` as [`Log::open`] does, on `threads` threads. Returns the results in
@@ -58,7 +58,7 @@ impl LogDir {
         threads: usize,
         progress: &(dyn Fn(OpenProgress) + Sync),
     ) -> Vec<Result<Log, OpenError>> {
-        let syncs = if self.syncs_each(wanted.len()) { Syncs::PerFile } else { Syncs::ByCaller };
+        let syncs = if self.syncs_each(wanted.len()) { RecoverySyncMode::PerFile } else { RecoverySyncMode::ByCaller };
         let (done, count) = (AtomicUsize::new(0), wanted.len());
         let open = |(name, config): &(String, Arc<LogConfig>)| {
             self.check()?;
@@ -112,15 +112,15 @@ impl LogDir {
     /// is durable. Returns the logs in the same order, which is that of their names in `wanted`.
     fn finish<'w>(
         self: &Arc<Self>,
-        opened: Vec<Opened>,
+        opened: Vec<OpenResult>,
         wanted: impl Iterator<Item = (&'w str, &'w Arc<LogConfig>)>,
     ) -> Vec<Result<Log, OpenError>> {
-        let needs_sync = |recovered: &Recovered| recovered.durability == Durability::AfterSync;
+        let needs_sync = |recovered: &RecoveredLog| recovered.durability == Durability::AfterSync;
         let synced = match opened.iter().flatten().any(needs_sync) {
             true => self.watch_sync(self.sync_filesystem()),
             false => Ok(()),
         };
-        let finish = |(opened, (name, config)): (Opened, (&str, &Arc<LogConfig>))| {
+        let finish = |(opened, (name, config)): (OpenResult, (&str, &Arc<LogConfig>))| {
             let recovered = opened?;
             if synced.is_err() && needs_sync(&recovered) {
                 self.note_opened(name, false);
@@ -210,7 +210,7 @@ impl LogDir {
     }
 
     /// Creates the files of one log in the page cache. They are durable only after a sync.
-    fn create_files(&self, new: &NewLog) -> Opened {
+    fn create_files(&self, new: &NewLog) -> OpenResult {
         self.check()?;
         let path = self.path().join(&new.name);
         let is_new = !self.watch(self.disk().exists(&path))?;
@@ -222,8 +222,8 @@ impl LogDir {
             let written = match is_new {
                 // New files are created, not truncated: the kernel writes a truncated file back when it is closed, which takes
                 // longer than all the rest.
-                true => self.disk().open(&path, Open::CreateNew).and_then(|file| file.write_all_at(&text, 0)),
-                false => self.disk().open(&path, Open::Create).and_then(|file| {
+                true => self.disk().open(&path, OpenMode::CreateNew).and_then(|file| file.write_all_at(&text, 0)),
+                false => self.disk().open(&path, OpenMode::Create).and_then(|file| {
                     file.set_len(0)?;
                     file.write_all_at(&text, 0)
                 }),
@@ -232,7 +232,7 @@ impl LogDir {
         }
         match is_new {
             true => Ok(self.watch(recovery::create(self, &new.name, &new.config))?),
-            false => recovery::open(self, &new.name, &new.config, LastStop::Unknown, Syncs::ByCaller),
+            false => recovery::open(self, &new.name, &new.config, LastStop::Unknown, RecoverySyncMode::ByCaller),
         }
     }
 }

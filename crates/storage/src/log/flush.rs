@@ -41,7 +41,7 @@ impl Flush {
         // A failed sync may have dropped the pages, and a second one would report success. So it fails the directory.
         self.files.iter().try_for_each(|file| self.dir.watch_sync(file.sync_data()))?;
         #[cfg(test)]
-        if crate::planted_bugs::is(crate::planted_bugs::Bug::SkipDirectoryFsync) {
+        if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::SkipDirectoryFsync) {
             return Ok(());
         }
         let Some(files) = &self.names else { return Ok(()) };

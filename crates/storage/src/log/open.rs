@@ -7,7 +7,7 @@ use record::Uuid;
 use super::Log;
 use crate::config::LogConfig;
 use crate::log_dir::{LastStop, LogDir};
-use crate::recovery::{self, OpenError, Syncs};
+use crate::recovery::{self, OpenError, RecoverySyncMode};
 
 impl Log {
     /// Creates the log `name` (`<topic>-<partition>`) durably in a directory of its own.
@@ -40,7 +40,7 @@ impl Log {
     ) -> Result<Log, OpenError> {
         dir.check()?;
         let config = config.into();
-        let recovered = recovery::open(dir, name, &config, stop, Syncs::PerFile)?;
+        let recovered = recovery::open(dir, name, &config, stop, RecoverySyncMode::PerFile)?;
         Ok(Log::new(dir, config, recovered))
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use host::Open;
+use host::OpenMode;
 use record::{Offset, Timestamp};
 
 use super::{AppendError, Log};
@@ -15,7 +15,7 @@ use crate::files::io_errors::is_storage_full;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_position::LogPosition;
 use crate::retention::append_times::AppendTimes;
-use crate::segment::retirement::{RetiredRange, retire, retired_before};
+use crate::segment::retirement::{RetiredSegmentRange, retire, retired_before};
 use crate::shared_log::SegmentList;
 
 impl Log {
@@ -120,7 +120,7 @@ impl Log {
         // The list first, then the marks, then the names: a reader with the old list then looks for the new names.
         self.shared.segments.store(Arc::new(SegmentList::new(list.all()[gone..].to_vec())));
         list.all()[..gone].iter().for_each(|segment| segment.mark_retired());
-        let mut retired = retire(self.dir.disk(), &self.path(), RetiredRange::Below(first))?;
+        let mut retired = retire(self.dir.disk(), &self.path(), RetiredSegmentRange::Below(first))?;
         if again {
             retired.extend(retired_before(self.dir.disk(), &self.path())?);
         }
@@ -144,7 +144,7 @@ impl Log {
         if !self.producers.is_empty() {
             for extension in [files::WINDOWS, files::SNAPSHOT] {
                 let path = files::path(&self.path(), first, extension);
-                match self.dir.disk().open(&path, Open::ReadWrite) {
+                match self.dir.disk().open(&path, OpenMode::ReadWrite) {
                     Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                     file => self.dir.watch_sync(file?.sync_data())?,
                 }

@@ -8,7 +8,7 @@ use record::{
     TransactionResult,
 };
 
-use super::append::{AppendError, AppendOutcome, Outcomes};
+use super::append::{AppendError, AppendOutcome, AppendOutcomes};
 use super::writer::Log;
 use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
@@ -43,10 +43,10 @@ impl Log {
         let batch = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the batch was just built"));
         // A repeated marker says nothing about the next transaction, which may be about to begin.
         let ended = if end.has_own_epoch { ProducerEpoch(end.producer_epoch.0 - 1) } else { end.producer_epoch };
-        let next = self.enrolments.take_after(end.producer_id, ended);
-        let mut outcomes = Outcomes::new();
+        let next = self.verifications.take_after(end.producer_id, ended);
+        let mut outcomes = AppendOutcomes::new();
         let appended = self.append(&[batch], epoch, now, &mut outcomes);
-        self.enrolments.put_back(end.producer_id, next);
+        self.verifications.put_back(end.producer_id, next);
         appended?;
         match outcomes.first() {
             Some(AppendOutcome::Appended { base_offset }) => Ok(*base_offset),
@@ -54,8 +54,8 @@ impl Log {
         }
     }
 
-    /// Begins the enrolment of a producer that wants to write the first batch of a transaction, which has the sequence number
-    /// `first_sequence`. The caller asks the coordinator, then calls [`Log::enrol`]. Returns `None` if the producer may write already.
+    /// Begins the verification of a producer that wants to write the first batch of a transaction, which has the sequence number
+    /// `first_sequence`. The caller asks the coordinator, then calls [`Log::confirm_verification`]. Returns `None` if the producer may write already.
     ///
     /// # Errors
     /// The producer has a newer epoch.
@@ -69,14 +69,19 @@ impl Log {
         match self.producers.epoch(producer_id) {
             Some(current) if epoch < current => Err(SequenceError::StaleEpoch { producer_id, epoch, current }),
             _ if self.producers.has_open_transaction(producer_id, epoch) => Ok(None),
-            _ => Ok(self.enrolments.begin(producer_id, epoch, first_sequence, now)),
+            _ => Ok(self.verifications.begin(producer_id, epoch, first_sequence, now)),
         }
     }
 
     /// Lets a producer begin a transaction, because its coordinator knows that this log belongs to the transaction. Does nothing if
-    /// the log got a marker of the producer since the enrolment began.
-    pub fn enrol(&mut self, producer_id: ProducerId, enrolment: Enrolment) {
-        self.enrolments.confirm(producer_id, enrolment);
+    /// the log got a marker of the producer since the verification began.
+    pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: Enrolment) {
+        self.verifications.confirm(producer_id, guard);
+    }
+
+    /// Calls [`Log::confirm_verification`].
+    pub fn enrol(&mut self, producer_id: ProducerId, guard: Enrolment) {
+        self.confirm_verification(producer_id, guard);
     }
 
     /// Checks that a producer may write to its transaction now: the log has the transaction already, or a place for it.
@@ -87,7 +92,7 @@ impl Log {
         match self.producers.epoch(producer_id) {
             Some(current) if epoch < current => Err(SequenceError::StaleEpoch { producer_id, epoch, current }),
             _ if self.producers.has_open_transaction(producer_id, epoch) => Ok(()),
-            _ if self.enrolments.is_confirmed(producer_id, epoch) => Ok(()),
+            _ if self.verifications.is_confirmed(producer_id, epoch) => Ok(()),
             _ => Err(SequenceError::NotEnrolled { producer_id }),
         }
     }
@@ -103,10 +108,10 @@ impl Log {
         if self.producers.has_open_transaction(producer_id, producer_epoch) {
             return checked;
         }
-        // The log knows the next sequence number of the producers that it has batches of. Their enrolments may have begun with a late copy
+        // The log knows the next sequence number of the producers that it has batches of. Their verifications may have begun with a late copy
         // of such a batch.
         let is_new = self.producers.epoch(producer_id).is_none();
-        match self.enrolments.first_sequence(header) {
+        match self.verifications.first_sequence(header) {
             None => SequenceCheck::Rejected(SequenceError::NotEnrolled { producer_id }),
             Some(expected) if is_new && base_sequence > expected => {
                 SequenceCheck::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected })
@@ -127,14 +132,14 @@ impl Log {
         if let Some(marker) = marker {
             self.producers.note_coordinator(header.producer_id, marker.coordinator_epoch);
             // The coordinator's answer to an earlier question may still be on its way (KAFKA-14884).
-            self.enrolments.end(header.producer_id);
+            self.verifications.end(header.producer_id);
         }
         match change {
             TransactionChange::None => return Ok(()),
             TransactionChange::Begun => {
                 // Before the batch is published. Otherwise consumers of committed records could read past its start.
                 self.shared.unstable.begin(at);
-                self.enrolments.end(header.producer_id);
+                self.verifications.end(header.producer_id);
             }
             TransactionChange::Ended(first_offset) => {
                 let last_stable_offset = self.shared.unstable.end(first_offset, at.offset);

@@ -13,18 +13,18 @@ use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable};
 use crate::log_position::LogPosition;
-use crate::producers::Producers;
+use crate::producers::ProducerStates;
 use crate::producers::snapshot::NewestSnapshot;
 use crate::read_error::ScanError;
 use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::ActiveSegment;
-use crate::segment::header_scan::{LocatedBatch, Scan};
+use crate::segment::header_scan::{HeaderScan, LocatedBatch};
 use crate::segment::index::TimeEntry;
 use crate::segment::indexer::Indexer;
-use crate::segment::removed_batches::Keep;
-use crate::segment::retirement::{RetiredRange, retire_keeping};
+use crate::segment::removed_batches::RemovedBatchesDir;
+use crate::segment::retirement::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::is_loss;
@@ -55,7 +55,7 @@ impl Log {
     pub(super) fn truncate_keeping(
         &mut self,
         offset: Offset,
-        keep: Option<&Keep>,
+        keep: Option<&RemovedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         if offset >= self.next_offset {
@@ -95,7 +95,7 @@ impl Log {
         })
     }
 
-    fn truncate_at(&mut self, cut: CutPoint, keep: Option<&Keep>) -> Result<Vec<PathBuf>, AppendError> {
+    fn truncate_at(&mut self, cut: CutPoint, keep: Option<&RemovedBatchesDir>) -> Result<Vec<PathBuf>, AppendError> {
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
             self.copy_behind(&cut, keep)?;
@@ -119,7 +119,7 @@ impl Log {
     }
 
     /// Copies the batches behind `cut` in the segment that is cut to `keep`.
-    fn copy_behind(&self, cut: &CutPoint, keep: &Keep) -> Result<(), AppendError> {
+    fn copy_behind(&self, cut: &CutPoint, keep: &RemovedBatchesDir) -> Result<(), AppendError> {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
         let size = segment.sealed_size().unwrap_or_else(|| self.active.end(self.next_offset).position);
@@ -142,7 +142,11 @@ impl Log {
     }
 
     /// Restarts the log at `offset` as [`Log::truncate_fully_and_start_at`] does, and moves its segments to `keep`.
-    pub(super) fn restart_keeping(&mut self, offset: Offset, keep: Option<&Keep>) -> Result<Vec<PathBuf>, AppendError> {
+    pub(super) fn restart_keeping(
+        &mut self,
+        offset: Offset,
+        keep: Option<&RemovedBatchesDir>,
+    ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let restarted = self.restart_at(offset, keep);
         Ok(self.dir.watch_sync(restarted)?)
@@ -219,7 +223,7 @@ impl Log {
 
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the files
     /// change.
-    fn cut(&mut self, cut: CutPoint, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
+    fn cut(&mut self, cut: CutPoint, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let CutPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
@@ -241,7 +245,7 @@ impl Log {
         self.remove_snapshots_above(end.offset)?;
         list.all()[index + 1..].iter().for_each(|segment| segment.mark_retired());
         // The newest segment goes first, so that a crash leaves a log without a hole.
-        let retired = retire_keeping(dir.disk(), &path, RetiredRange::From(end.segment + 1), keep)?;
+        let retired = retire_keeping(dir.disk(), &path, RetiredSegmentRange::From(end.segment + 1), keep)?;
         shorten_indexes(self.shared.segments.load().all(), &segment, end)?;
         let first_timestamp = match self.active.segment().base_offset == end.segment {
             true => self.active.first_timestamp().filter(|_| end.position > 0),
@@ -283,7 +287,7 @@ impl Log {
     }
 
     /// Returns the state of the producers at the end of the log, from the newest snapshot and the batch headers after it.
-    fn producers_at_end(&self) -> io::Result<Producers> {
+    fn producers_at_end(&self) -> io::Result<ProducerStates> {
         let (disk, path) = (self.dir.disk(), self.path());
         let list = self.shared.segments.load();
         let snapshots = files::offsets(disk, &path, files::SNAPSHOT)?.into_iter();
@@ -320,7 +324,7 @@ impl Log {
     ///
     /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is written before
     /// the new segment exists: if there is no segment, the next start creates one at the offset in the checkpoint.
-    fn restart_at(&mut self, offset: Offset, keep: Option<&Keep>) -> io::Result<Vec<PathBuf>> {
+    fn restart_at(&mut self, offset: Offset, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
@@ -330,7 +334,7 @@ impl Log {
         self.unflushed.truncations += 1;
         self.remove_snapshots_above(Offset(-1))?;
         self.shared.segments.load().all().iter().for_each(|segment| segment.mark_retired());
-        let retired = retire_keeping(disk, &path, RetiredRange::From(Offset(0)), keep)?;
+        let retired = retire_keeping(disk, &path, RetiredSegmentRange::From(Offset(0)), keep)?;
         AppendTimes::remove(disk, &path)?;
         // The old segments are gone durably before the checkpoints change. Otherwise a crash could bring them back.
         disk.sync_dir(&path)?;
@@ -344,7 +348,7 @@ impl Log {
         // The recovery point lies in this segment, so its name must be durable.
         disk.sync_dir(&path)?;
         self.unflushed.names = false;
-        (self.producers, self.epochs) = (Producers::default(), crate::leader_epochs::LeaderEpochs::default());
+        (self.producers, self.epochs) = (ProducerStates::default(), crate::leader_epochs::LeaderEpochs::default());
         self.shared.unstable.replace(std::iter::empty());
         self.epochs.store(disk, &path, Durable::Yes)?;
         // Readers see the new log only when all of it is on disk.
@@ -359,7 +363,7 @@ impl Log {
 }
 
 /// Returns the offset after the last batch that `scan` finds; `start` if there is none.
-fn end_of_batches(start: Offset, mut scan: Scan<'_>) -> io::Result<Offset> {
+fn end_of_batches(start: Offset, mut scan: HeaderScan<'_>) -> io::Result<Offset> {
     let mut end = start;
     loop {
         match scan.next() {

@@ -4,7 +4,7 @@ use record::Timestamp;
 
 /// The changes of a log that are in the page cache only.
 #[derive(Debug)]
-pub(super) struct Unflushed {
+pub(super) struct UnflushedState {
     /// The time of the oldest append whose records may not be durable, or an earlier time; `None` if all records are durable.
     pub(super) since: Option<Timestamp>,
     pub(super) last_append: Timestamp,
@@ -17,17 +17,17 @@ pub(super) struct Unflushed {
     pub(super) truncations: u64,
 }
 
-impl Unflushed {
+impl UnflushedState {
     /// Returns the state of a log whose records are all durable. The checkpoint of leader epochs counts as not durable, because
     /// an earlier process may not have synced it.
-    pub(super) fn none() -> Unflushed {
-        Unflushed { since: None, last_append: Timestamp::NONE, names: false, epochs: true, truncations: 0 }
+    pub(super) fn none() -> UnflushedState {
+        UnflushedState { since: None, last_append: Timestamp::NONE, names: false, epochs: true, truncations: 0 }
     }
 
     /// Returns the state of a log whose last process died and left open what was durable. All its records and file names count as
     /// not durable.
-    pub(super) fn unknown() -> Unflushed {
-        Unflushed { since: Some(Timestamp::NONE), names: true, ..Unflushed::none() }
+    pub(super) fn unknown() -> UnflushedState {
+        UnflushedState { since: Some(Timestamp::NONE), names: true, ..UnflushedState::none() }
     }
 
     pub(super) fn appended(&mut self, now: Timestamp) {

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use record::{LeaderEpoch, Offset, Timestamp};
 
 use super::snapshot_schedule::LastSnapshot;
-use super::unflushed::Unflushed;
+use super::unflushed::UnflushedState;
 use crate::compaction::Compaction;
 use crate::config::LogConfig;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
-use crate::producers::id_limit::LogProducerIds;
-use crate::producers::{ActiveProducer, Producers};
+use crate::producers::id_limit::LogProducerIdCount;
+use crate::producers::{ActiveProducer, ProducerStates};
 use crate::reader::LogReader;
-use crate::recovery::{Durability, Recovered};
+use crate::recovery::{Durability, RecoveredLog};
 use crate::scrub::Scrub;
 use crate::segment::Damage;
 use crate::segment::active::ActiveSegment;
 use crate::shared_log::{SegmentList, SharedLog};
-use crate::transactions::Enrolments;
+use crate::transactions::TransactionVerifications;
 
 /// The writer of one partition's log, which also truncates and flushes it. There is only one per log, and callers keep it behind
 /// a mutex.
@@ -31,12 +31,12 @@ pub struct Log {
     pub(super) shared: Arc<SharedLog>,
     pub(super) active: ActiveSegment,
     pub(super) next_offset: Offset,
-    pub(super) producers: Producers,
-    producer_ids: LogProducerIds,
+    pub(super) producers: ProducerStates,
+    producer_ids: LogProducerIdCount,
     /// The producers that may begin a transaction in the log.
-    pub(super) enrolments: Enrolments,
+    pub(super) verifications: TransactionVerifications,
     pub(super) epochs: LeaderEpochs,
-    pub(super) unflushed: Unflushed,
+    pub(super) unflushed: UnflushedState,
     pub(super) last_snapshot: LastSnapshot,
     /// `true` while files of segments that left the log may still have their old names, because an error has interrupted their
     /// renaming.
@@ -52,10 +52,10 @@ pub struct Log {
 
 impl Log {
     /// Returns the writer of a log that was opened and recovered.
-    pub(crate) fn new(dir: &Arc<LogDir>, config: Arc<LogConfig>, recovered: Recovered) -> Log {
+    pub(crate) fn new(dir: &Arc<LogDir>, config: Arc<LogConfig>, recovered: RecoveredLog) -> Log {
         let (recovery_point, durability) = (recovered.recovery_point(), recovered.durability);
         let snapshot_position = recovered.snapshot_position;
-        let Recovered { segments, active, log_start_offset, next_offset, producers, mut epochs, .. } = recovered;
+        let RecoveredLog { segments, active, log_start_offset, next_offset, producers, mut epochs, .. } = recovered;
         epochs.truncate_below(log_start_offset);
         let shared = Arc::new(SharedLog::new(SegmentList::new(segments), log_start_offset, active.end(next_offset)));
         // Records above the recovery point are in the page cache only, so the next flush must sync their segments.
@@ -64,13 +64,13 @@ impl Log {
         }
         let dir = Arc::clone(dir);
         let unflushed = match durability {
-            Durability::Below(_) => Unflushed::unknown(),
-            Durability::Closed | Durability::All | Durability::AfterSync => Unflushed::none(),
+            Durability::Below(_) => UnflushedState::unknown(),
+            Durability::Closed | Durability::All | Durability::AfterSync => UnflushedState::none(),
         };
         let (is_retiring, durable_start) = (false, Offset(0));
         let last_snapshot = LastSnapshot::at(snapshot_position);
         let closed_at = if durability == Durability::Closed { next_offset } else { Offset(-1) };
-        let producer_ids = LogProducerIds::new(dir.producer_ids(), producers.len());
+        let producer_ids = LogProducerIdCount::new(dir.producer_ids(), producers.len());
         let log = Log {
             dir,
             config,
@@ -79,7 +79,7 @@ impl Log {
             next_offset,
             producers,
             producer_ids,
-            enrolments: Enrolments::default(),
+            verifications: TransactionVerifications::default(),
             epochs,
             unflushed,
             last_snapshot,
@@ -104,7 +104,7 @@ impl Log {
     }
 
     #[cfg(test)]
-    pub(crate) fn producers(&self) -> &Producers {
+    pub(crate) fn producers(&self) -> &ProducerStates {
         &self.producers
     }
 
@@ -130,7 +130,7 @@ impl Log {
     /// Removes the state of producers that appended nothing for `producer.id.expiration.ms`.
     pub fn expire_producers(&mut self, now: Timestamp) {
         self.producers.expire(now, self.config.producer_id_expiration_ms);
-        self.enrolments.expire(now, self.config.producer_id_expiration_ms);
+        self.verifications.expire(now, self.config.producer_id_expiration_ms);
         self.limit_producers(now);
     }
 

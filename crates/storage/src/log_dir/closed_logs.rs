@@ -125,7 +125,7 @@ pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLog)>) -
 }
 
 fn decode(bytes: &[u8]) -> Option<HashMap<String, ClosedEntry>> {
-    let (mut fields, mut logs) = (Fields(bytes), HashMap::new());
+    let (mut fields, mut logs) = (FieldReader(bytes), HashMap::new());
     while !fields.0.is_empty() {
         let name = String::from_utf8(fields.bytes()?.to_vec()).ok()?;
         logs.insert(name, ClosedEntry { log: ClosedLog::decode(&mut fields)?, is_checked: false });
@@ -156,7 +156,7 @@ impl ClosedLog {
         self.producers.iter().for_each(|file| put_bytes(out, file));
     }
 
-    fn decode(fields: &mut Fields<'_>) -> Option<ClosedLog> {
+    fn decode(fields: &mut FieldReader<'_>) -> Option<ClosedLog> {
         Some(ClosedLog {
             topic_id: fields.bytes()?.try_into().ok().map(Uuid),
             fingerprint: fields.number()? as u64,
@@ -197,9 +197,9 @@ fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// The remaining bytes of the encoded descriptions of closed logs. The methods return `None` for malformed bytes.
-struct Fields<'a>(&'a [u8]);
+struct FieldReader<'a>(&'a [u8]);
 
-impl<'a> Fields<'a> {
+impl<'a> FieldReader<'a> {
     fn number(&mut self) -> Option<i64> {
         let mut value = 0;
         for shift in (0..70).step_by(7) {

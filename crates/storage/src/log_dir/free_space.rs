@@ -17,20 +17,20 @@ const HYSTERESIS_BYTES: u64 = 16 << 20;
 
 /// The reserve of a log directory's filesystem, and whether the disk counts as full.
 #[derive(Debug)]
-pub(crate) struct Room {
+pub(crate) struct FreeSpaceReserve {
     reserve_bytes: u64,
     is_full: AtomicBool,
 }
 
-impl Default for Room {
-    fn default() -> Room {
-        Room::with_reserve(RESERVE_BYTES)
+impl Default for FreeSpaceReserve {
+    fn default() -> FreeSpaceReserve {
+        FreeSpaceReserve::with_reserve(RESERVE_BYTES)
     }
 }
 
-impl Room {
-    pub(crate) fn with_reserve(reserve_bytes: u64) -> Room {
-        Room { reserve_bytes, is_full: AtomicBool::new(false) }
+impl FreeSpaceReserve {
+    pub(crate) fn with_reserve(reserve_bytes: u64) -> FreeSpaceReserve {
+        FreeSpaceReserve { reserve_bytes, is_full: AtomicBool::new(false) }
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room since.

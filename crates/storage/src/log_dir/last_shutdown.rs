@@ -50,7 +50,7 @@ pub enum LastStop {
 
 /// The last use of a log directory, as its files tell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LastUse {
+pub struct LastDirUse {
     /// The way in which the last process stopped.
     pub stop: LastStop,
     /// The epoch of the broker that stopped cleanly; -1 if it didn't, or had none.
@@ -65,7 +65,7 @@ pub(super) const NO_EPOCH: i64 = -1;
 
 /// The last Ottla process in a log directory, as its session file describes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Writer<'s> {
+enum LastWriter<'s> {
     /// The process wrote to the page cache of this name, or to an unknown one ([`NO_CACHE`]).
     Running(&'s str),
     /// The process had not opened all logs of another program.
@@ -76,47 +76,47 @@ enum Writer<'s> {
     Unknown,
 }
 
-impl Writer<'_> {
-    fn read(session: Option<&[u8]>) -> Writer<'_> {
+impl LastWriter<'_> {
+    fn read(session: Option<&[u8]>) -> LastWriter<'_> {
         let line = session.and_then(|text| text.strip_prefix(b"0\n")?.strip_suffix(b"\n"));
         let Some(line) = line.and_then(|line| std::str::from_utf8(line).ok()).filter(|line| !line.is_empty()) else {
-            return Writer::Unknown;
+            return LastWriter::Unknown;
         };
         match line.strip_prefix(STOPPED).map(str::parse) {
-            Some(Ok(epoch)) => Writer::Stopped(epoch),
-            _ if line == FOREIGN => Writer::TakingOver,
-            _ => Writer::Running(line),
+            Some(Ok(epoch)) => LastWriter::Stopped(epoch),
+            _ if line == FOREIGN => LastWriter::TakingOver,
+            _ => LastWriter::Running(line),
         }
     }
 }
 
 /// Finds out how the log directory `dir` was used last. Changes nothing.
-pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastUse> {
+pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     let session = files::read_if_there(disk, &dir.join(SESSION))?;
     let cache = disk.cache_identity(dir).ok().flatten();
     let mark = files::read_if_there(disk, &dir.join(CLEAN_SHUTDOWN))?;
     let broker_epoch = mark.as_deref().and_then(epoch_in).unwrap_or(NO_EPOCH);
-    let (is_closed, writer) = (mark.is_some(), Writer::read(session.as_deref()));
+    let (is_closed, writer) = (mark.is_some(), LastWriter::read(session.as_deref()));
     let stop = match writer {
         // Kafka writes and removes the mark, too, so it counts whatever the session file says.
         _ if is_closed => LastStop::Clean,
         // The same boot and the same mount: the page cache still has every write of the dead process.
-        Writer::Running(written) if cache.as_deref() == Some(written) => LastStop::ProcessCrash,
-        Writer::Running(_) | Writer::TakingOver => LastStop::PowerFailure,
-        Writer::Stopped(_) | Writer::Unknown => LastStop::Unknown,
+        LastWriter::Running(written) if cache.as_deref() == Some(written) => LastStop::ProcessCrash,
+        LastWriter::Running(_) | LastWriter::TakingOver => LastStop::PowerFailure,
+        LastWriter::Stopped(_) | LastWriter::Unknown => LastStop::Unknown,
     };
     let is_foreign = match writer {
-        Writer::Running(_) => false,
-        Writer::TakingOver => true,
-        Writer::Stopped(epoch) => !is_closed || epoch != broker_epoch,
-        Writer::Unknown => is_closed,
+        LastWriter::Running(_) => false,
+        LastWriter::TakingOver => true,
+        LastWriter::Stopped(epoch) => !is_closed || epoch != broker_epoch,
+        LastWriter::Unknown => is_closed,
     };
-    Ok(LastUse { stop, broker_epoch, is_foreign })
+    Ok(LastDirUse { stop, broker_epoch, is_foreign })
 }
 
 /// Begins to use the log directory `dir`, whose last use was `last`: renews the session file, and then removes the mark of a clean stop,
 /// durably. Returns whether the next start can rely on the page cache should this process die, and so has little to verify.
-pub(super) fn begin(disk: &Disk, dir: &Path, last: LastUse) -> io::Result<bool> {
+pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<bool> {
     let is_trusted = match last.stop {
         // Another program has closed the logs, and this process hasn't seen them.
         LastStop::Clean if last.is_foreign => note(disk, dir, FOREIGN).map(|()| false),

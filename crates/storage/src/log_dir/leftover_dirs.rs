@@ -19,7 +19,7 @@ use crate::files;
 
 /// A directory in a log directory that is no log any more, or not yet: a deleted log, a stray, or an unfinished copy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Leftover {
+pub struct LeftoverDir {
     /// The reason why the directory is no log any more, or not yet.
     pub kind: LeftoverKind,
     /// The name of the leftover's directory.
@@ -33,10 +33,10 @@ pub struct DirContents {
     /// The names of the logs, `<topic>-<partition>`.
     pub logs: Vec<String>,
     /// The directories of deleted logs, unfinished copies and strays in the log directory.
-    pub leftovers: Vec<Leftover>,
+    pub leftovers: Vec<LeftoverDir>,
 }
 
-impl Leftover {
+impl LeftoverDir {
     /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic name is
     /// cut.
     pub fn log_name(&self) -> &str {
@@ -57,7 +57,7 @@ impl LogDir {
             if leftover_names::is_log(&entry.name) {
                 contents.logs.push(entry.name);
             } else if let Some(kind) = leftover_names::leftover_kind(&entry.name) {
-                contents.leftovers.push(Leftover { kind, name: entry.name });
+                contents.leftovers.push(LeftoverDir { kind, name: entry.name });
             }
         }
         contents.leftovers.sort_unstable();
@@ -90,7 +90,7 @@ impl LogDir {
 
     /// Returns the topic id of the log that the directory `leftover` once was or should become, from its `partition.metadata` or
     /// else from its name.
-    pub fn leftover_topic_id(&self, leftover: &Leftover) -> io::Result<Option<Uuid>> {
+    pub fn leftover_topic_id(&self, leftover: &LeftoverDir) -> io::Result<Option<Uuid>> {
         Ok(self.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
     }
 
@@ -103,7 +103,7 @@ impl LogDir {
 
     /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as deleted logs or
     /// strays. The logs must not be open.
-    pub fn set_all_aside(&self, logs: &[&str], kind: LeftoverKind) -> io::Result<Vec<Leftover>> {
+    pub fn set_all_aside(&self, logs: &[&str], kind: LeftoverKind) -> io::Result<Vec<LeftoverDir>> {
         if logs.is_empty() {
             return Ok(Vec::new());
         }
@@ -123,23 +123,23 @@ impl LogDir {
 
     /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The new name
     /// is durable after the next sync of the log directory.
-    pub fn change_kind(&self, leftover: &Leftover, kind: LeftoverKind) -> io::Result<Leftover> {
+    pub fn change_kind(&self, leftover: &LeftoverDir, kind: LeftoverKind) -> io::Result<LeftoverDir> {
         self.rename_leftover(&leftover.name, leftover.log_name(), kind)
     }
 
-    fn rename_leftover(&self, from: &str, log: &str, kind: LeftoverKind) -> io::Result<Leftover> {
+    fn rename_leftover(&self, from: &str, log: &str, kind: LeftoverKind) -> io::Result<LeftoverDir> {
         let id = self.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
         let path = self.free_name(log, id, kind)?;
         self.watch(self.disk.rename(&self.path.join(from), &path))?;
         // The log is gone, so it no longer stands in the way of a clean stop.
         self.note_opened(log, true);
         let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
-        Ok(Leftover { kind, name })
+        Ok(LeftoverDir { kind, name })
     }
 
     /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably. Removes its
     /// topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its last process knew.
-    pub fn restore(&self, leftover: &Leftover, name: &str) -> io::Result<()> {
+    pub fn restore(&self, leftover: &LeftoverDir, name: &str) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         let log = self.path.join(name);
         self.watch(self.disk.rename(&self.path.join(&leftover.name), &log))?;
@@ -154,7 +154,7 @@ impl LogDir {
     }
 
     /// Returns the size of all files in the directory of `leftover`, in bytes.
-    pub fn leftover_bytes(&self, leftover: &Leftover) -> io::Result<u64> {
+    pub fn leftover_bytes(&self, leftover: &LeftoverDir) -> io::Result<u64> {
         let path = self.path.join(&leftover.name);
         let files = self.disk.read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
         files.map(|file| self.disk.metadata_len(&path.join(file.name))).sum()

@@ -10,7 +10,7 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 
 use super::LogDir;
 use crate::files;
@@ -72,7 +72,7 @@ impl LogDir {
     pub(crate) fn claim(&self, name: &str) -> io::Result<()> {
         let log = self.path().join(name);
         // The mark is an empty file, so only its name needs a sync.
-        self.watch(self.disk().open(&log.join(MOVED), Open::Create))?;
+        self.watch(self.disk().open(&log.join(MOVED), OpenMode::Create))?;
         self.watch_sync(self.disk().sync_dir(&log))
     }
 }

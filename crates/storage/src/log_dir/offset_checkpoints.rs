@@ -20,19 +20,19 @@ use crate::files::{self, checkpoint};
 
 /// A checkpoint file with an offset for each log, and its copy in memory, which is read on first use.
 #[derive(Debug)]
-pub(super) struct OffsetsFile {
+pub(super) struct OffsetCheckpointFile {
     name: &'static str,
     /// The name of a second checkpoint file with a checksum, for offsets that nothing else in the directory proves: a digit that
     /// changed on the disk would go unnoticed. If the second file is valid, it counts.
     copy_name: Option<&'static str>,
-    offsets: Mutex<State>,
+    offsets: Mutex<CachedOffsets>,
     /// The lock that is held while the checkpoint file is replaced, so that an older state never replaces a newer one. Locked
     /// before `offsets`.
     storing: Mutex<()>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct CachedOffsets {
     /// The offsets in the checkpoint, by the names of the logs; `None` until the file was read.
     offsets: Option<BTreeMap<String, Offset>>,
     /// `true` if the offsets in memory differ from those in the checkpoint file.
@@ -41,13 +41,13 @@ struct State {
     was_found: bool,
 }
 
-impl OffsetsFile {
-    pub(super) fn new(name: &'static str) -> OffsetsFile {
-        OffsetsFile { name, copy_name: None, offsets: Mutex::default(), storing: Mutex::default() }
+impl OffsetCheckpointFile {
+    pub(super) fn new(name: &'static str) -> OffsetCheckpointFile {
+        OffsetCheckpointFile { name, copy_name: None, offsets: Mutex::default(), storing: Mutex::default() }
     }
 
-    pub(super) fn with_copy(self, copy_name: &'static str) -> OffsetsFile {
-        OffsetsFile { copy_name: Some(copy_name), ..self }
+    pub(super) fn with_copy(self, copy_name: &'static str) -> OffsetCheckpointFile {
+        OffsetCheckpointFile { copy_name: Some(copy_name), ..self }
     }
 
     /// Removes the second checkpoint file, if there is one, before anybody reads it.
@@ -84,7 +84,7 @@ impl OffsetsFile {
         Ok(())
     }
 
-    /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetsFile::store`] writes it to the
+    /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetCheckpointFile::store`] writes it to the
     /// checkpoint file.
     pub(super) fn raise(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
         let mut state = lock(&self.offsets);
@@ -159,7 +159,7 @@ impl OffsetsFile {
         &self,
         disk: &Disk,
         dir: &Path,
-        state: &'a mut State,
+        state: &'a mut CachedOffsets,
     ) -> io::Result<&'a mut BTreeMap<String, Offset>> {
         if state.offsets.is_none() {
             let copy = match self.copy_name {

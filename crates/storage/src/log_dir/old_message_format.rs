@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use record::MAGIC;
 
 use super::leftover_names;
@@ -18,7 +18,7 @@ pub fn find_old_format(disk: &Disk, dir: &Path) -> io::Result<Option<String>> {
     for entry in disk.read_dir(dir)?.into_iter().filter(|entry| entry.is_dir && leftover_names::is_log(&entry.name)) {
         let log = dir.join(&entry.name);
         for base in files::offsets(disk, &log, files::LOG)? {
-            let file = disk.open(&files::path(&log, base, files::LOG), Open::Read)?;
+            let file = disk.open(&files::path(&log, base, files::LOG), OpenMode::Read)?;
             if file.len()? > MAGIC_AT {
                 let mut magic = [0];
                 file.read_exact_at(&mut magic, MAGIC_AT)?;

@@ -77,7 +77,7 @@ impl ReplicasNote {
 
     /// Empties the note in the log directory `dir`, which needs no free space. It then vouches for nothing.
     pub(super) fn clear(disk: &Disk, dir: &Path) -> io::Result<()> {
-        match disk.open(&dir.join(NAME), host::Open::ReadWrite) {
+        match disk.open(&dir.join(NAME), host::OpenMode::ReadWrite) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             file => file.and_then(|file| file.set_len(0).and_then(|()| file.sync_data())),
         }

@@ -27,16 +27,16 @@ fn recovery_points_have_kafkas_format_and_are_removed_on_disk() {
 fn names_of_leftovers_are_short_enough_and_are_recognised() {
     for name in ["orders-3".to_owned(), format!("{}-12345", "é".repeat(124))] {
         for kind in [LeftoverKind::Stray, LeftoverKind::Deleted, LeftoverKind::Future] {
-            let leftover = names::leftover(&name, Uuid([0xAB; 16]), 0, kind);
-            assert!(leftover.len() <= names::NAME_BYTES_MAX, "{leftover}");
-            assert_eq!(names::leftover_kind(&leftover), Some(kind), "{leftover}");
-            assert_eq!(names::id_in(&leftover), Some(Uuid([0xAB; 16])), "{leftover}");
+            let leftover = leftover_names::leftover(&name, Uuid([0xAB; 16]), 0, kind);
+            assert!(leftover.len() <= leftover_names::NAME_BYTES_MAX, "{leftover}");
+            assert_eq!(leftover_names::leftover_kind(&leftover), Some(kind), "{leftover}");
+            assert_eq!(leftover_names::id_in(&leftover), Some(Uuid([0xAB; 16])), "{leftover}");
         }
     }
-    let stray = names::leftover("orders-3", Uuid([0xAB; 16]), 0, LeftoverKind::Stray);
+    let stray = leftover_names::leftover("orders-3", Uuid([0xAB; 16]), 0, LeftoverKind::Stray);
     assert_eq!(stray, format!("orders-3.{}-stray", "ab".repeat(16)));
     for other in ["orders-3", "a-delete", "orders-3.0123-delete", "x.zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz-delete"] {
-        assert!(names::leftover_kind(other).is_none(), "{other}");
+        assert!(leftover_names::leftover_kind(other).is_none(), "{other}");
     }
 }
 
@@ -115,7 +115,7 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
         for bit in 0..bytes.len() * 8 {
             let copy = sim.fork_after_process_crash();
             let flipped = bytes[bit / 8] ^ (1 << (bit % 8));
-            let file = Disk::sim(copy.clone()).open(&path, host::Open::ReadWrite).unwrap();
+            let file = Disk::sim(copy.clone()).open(&path, host::OpenMode::ReadWrite).unwrap();
             file.write_all_at(&[flipped], (bit / 8) as u64).unwrap();
             assert_eq!(dir(&copy).log_start_offset("t-0").unwrap(), Offset(1234), "{name} bit {bit}");
         }
@@ -126,7 +126,7 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
 
 #[test]
 fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
-    use host::sim::{Failure, Fault, OpKind};
+    use host::sim::{Fault, InjectedFailure, OpKind};
     for kind in [OpKind::Open, OpKind::Write, OpKind::SetLen, OpKind::Rename] {
         let sim = SimDisk::new();
         let disk = Disk::sim(sim.clone());
@@ -135,7 +135,7 @@ fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
         dir.note_recovery_point("t-0", Offset(1)).unwrap();
         dir.write_checkpoints().unwrap();
         dir.note_recovery_point("t-0", Offset(2)).unwrap();
-        sim.inject(Fault::next(kind, Failure::NoSpace));
+        sim.inject(Fault::next(kind, InjectedFailure::NoSpace));
         let error = dir.write_checkpoints().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         let again = LogDir::new(Disk::sim(sim.clone()), PathBuf::from("/data"));
@@ -173,7 +173,7 @@ fn the_kind_of_the_last_stop_is_recognised() {
         );
     }
     dir(sim.clone()).mark_clean_shutdown().unwrap();
-    let cut = sim.power_failure(host::sim::Subset::None);
+    let cut = sim.power_failure(host::sim::SurvivingChanges::None);
     assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastStop::Clean, "a clean stop survives a cut");
     assert_eq!(dir(cut).begin_session().unwrap(), LastStop::ProcessCrash, "everything was durable");
     assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastStop::Clean);
@@ -243,7 +243,7 @@ fn a_topic_id_that_changed_on_the_disk_is_restored() {
         for at in 0..whole.len() {
             let mut flipped = whole.clone();
             flipped[at] ^= 1;
-            dir.disk().open(&path, host::Open::ReadWrite).unwrap().write_all_at(&flipped, 0).unwrap();
+            dir.disk().open(&path, host::OpenMode::ReadWrite).unwrap().write_all_at(&flipped, 0).unwrap();
             assert_eq!(dir.settled_topic_id("t-0", is_ours).unwrap(), Some(id), "{file} byte {at}");
         }
         dir.write_topic_id("t-0", id).unwrap();
@@ -259,7 +259,7 @@ fn a_directory_that_kafka_has_used_since_is_recognized() {
     dir.recovery_is_complete().unwrap();
     dir.set_broker_epoch(7);
     dir.mark_clean_shutdown().unwrap();
-    let last = |stop, broker_epoch, is_foreign| LastUse { stop, broker_epoch, is_foreign };
+    let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign };
     let found = || last_use(dir.disk(), dir.path()).unwrap();
     assert_eq!(found(), last(LastStop::Clean, 7, false));
     let mark = dir.path().join(".kafka_cleanshutdown");

@@ -22,22 +22,22 @@ const WARNED_EVERY_MS: u64 = 60_000;
 
 /// The number of producer ids that the logs of one log directory remember.
 #[derive(Debug)]
-pub(crate) struct DirProducerIds {
+pub(crate) struct DirProducerIdCount {
     count: AtomicUsize,
     max: usize,
     /// The time of the last warning that a log has forgotten producer ids.
     warned_at: AtomicI64,
 }
 
-impl Default for DirProducerIds {
-    fn default() -> DirProducerIds {
-        DirProducerIds::with_max(DIR_IDS_MAX)
+impl Default for DirProducerIdCount {
+    fn default() -> DirProducerIdCount {
+        DirProducerIdCount::with_max(DIR_IDS_MAX)
     }
 }
 
-impl DirProducerIds {
-    pub(crate) fn with_max(max: usize) -> DirProducerIds {
-        DirProducerIds { count: AtomicUsize::new(0), max, warned_at: AtomicI64::new(0) }
+impl DirProducerIdCount {
+    pub(crate) fn with_max(max: usize) -> DirProducerIdCount {
+        DirProducerIdCount { count: AtomicUsize::new(0), max, warned_at: AtomicI64::new(0) }
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -60,24 +60,24 @@ impl DirProducerIds {
 
 /// The number of producer ids that one log remembers, as a part of those in its log directory.
 #[derive(Debug)]
-pub(crate) struct LogProducerIds {
-    dir: Arc<DirProducerIds>,
+pub(crate) struct LogProducerIdCount {
+    dir: Arc<DirProducerIdCount>,
     count: usize,
     /// The number of ids that the last removal has left, or fewer if others have expired since. The next removal follows when there
     /// are an eighth more, so that its costs per batch stay the same.
     left: usize,
 }
 
-impl LogProducerIds {
+impl LogProducerIdCount {
     /// Counts the `count` ids of a log that was opened.
-    pub(crate) fn new(dir: &Arc<DirProducerIds>, count: usize) -> LogProducerIds {
-        let mut ids = LogProducerIds { dir: Arc::clone(dir), count: 0, left: 0 };
+    pub(crate) fn new(dir: &Arc<DirProducerIdCount>, count: usize) -> LogProducerIdCount {
+        let mut ids = LogProducerIdCount { dir: Arc::clone(dir), count: 0, left: 0 };
         ids.set_count(count);
         ids
     }
 
     /// Notes that the log has `count` ids now. If it must forget some, returns the number that it may have. The caller then calls
-    /// [`LogProducerIds::removed`].
+    /// [`LogProducerIdCount::removed`].
     pub(crate) fn exceeded(&mut self, count: usize) -> Option<usize> {
         if count == self.count {
             return None;
@@ -102,7 +102,7 @@ impl LogProducerIds {
     }
 }
 
-impl Drop for LogProducerIds {
+impl Drop for LogProducerIdCount {
     fn drop(&mut self) {
         self.set_count(0);
     }
@@ -114,8 +114,8 @@ mod tests {
 
     #[test]
     fn a_log_gets_as_many_ids_as_are_free() {
-        let dir = Arc::new(DirProducerIds::with_max(20_000));
-        let (mut first, mut second) = (LogProducerIds::new(&dir, 9_000), LogProducerIds::new(&dir, 0));
+        let dir = Arc::new(DirProducerIdCount::with_max(20_000));
+        let (mut first, mut second) = (LogProducerIdCount::new(&dir, 9_000), LogProducerIdCount::new(&dir, 0));
         assert_eq!(first.exceeded(10_000), None);
         assert_eq!(first.exceeded(12_000), Some(8_000));
         first.removed(7_000);
@@ -127,15 +127,15 @@ mod tests {
 
     #[test]
     fn a_log_may_have_some_ids_however_many_the_others_have() {
-        let dir = Arc::new(DirProducerIds::with_max(20_000));
-        let (_other, mut log) = (LogProducerIds::new(&dir, 30_000), LogProducerIds::new(&dir, 0));
+        let dir = Arc::new(DirProducerIdCount::with_max(20_000));
+        let (_other, mut log) = (LogProducerIdCount::new(&dir, 30_000), LogProducerIdCount::new(&dir, 0));
         assert_eq!((log.exceeded(1_000), log.exceeded(1_001)), (None, Some(1_000)));
     }
 
     /// Otherwise each new producer of such a log would cost a look at all others.
     #[test]
     fn a_log_with_many_open_transactions_looks_for_idle_producers_now_and_then() {
-        let mut log = LogProducerIds::new(&Arc::new(DirProducerIds::with_max(0)), 0);
+        let mut log = LogProducerIdCount::new(&Arc::new(DirProducerIdCount::with_max(0)), 0);
         assert_eq!(log.exceeded(8_000), Some(1_000));
         log.removed(8_000);
         assert_eq!((log.exceeded(8_999), log.exceeded(9_000)), (None, Some(1_000)));
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn a_log_directory_warns_once_a_minute() {
-        let dir = DirProducerIds::default();
+        let dir = DirProducerIdCount::default();
         let warns = [1_000_000, 1_059_999, 1_060_000, 1_060_001, 900_000].map(|now| dir.takes_warning(Timestamp(now)));
         assert_eq!(warns, [true, false, true, false, true], "the clock was set back in the end");
     }

@@ -17,15 +17,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use record::{Offset, ProducerEpoch, ProducerId, Timestamp, crc32c};
 
-use super::{AppendedBatch, BatchWindow, Producer, Producers, WINDOW_BATCHES};
+use super::{AppendedBatch, BatchWindow, ProducerState, ProducerStates, WINDOW_BATCHES};
 use crate::files::{self, Durable};
 
 /// Returns the contents of both files of a producer snapshot, `.snapshot` and `.windows`. They are empty if there are no
 /// producers.
-pub(crate) fn to_files(producers: &Producers) -> [Vec<u8>; 2] {
+pub(crate) fn to_files(producers: &ProducerStates) -> [Vec<u8>; 2] {
     if producers.is_empty() {
         return [Vec::new(), Vec::new()];
     }
@@ -34,16 +34,16 @@ pub(crate) fn to_files(producers: &Producers) -> [Vec<u8>; 2] {
 
 /// Returns the producers from the contents of both files of a snapshot, `.snapshot` and `.windows`. Returns `None` if the bytes
 /// are damaged.
-pub(crate) fn from_files([kafkas, windows]: &[Vec<u8>; 2]) -> Option<Producers> {
+pub(crate) fn from_files([kafkas, windows]: &[Vec<u8>; 2]) -> Option<ProducerStates> {
     if kafkas.is_empty() {
-        return Some(Producers::default());
+        return Some(ProducerStates::default());
     }
-    Some(Producers(with_windows(decode(kafkas, take_producer)?, decode(windows, take_window)?)))
+    Some(ProducerStates(with_windows(decode(kafkas, take_producer)?, decode(windows, take_window)?)))
 }
 
 /// Writes a producer snapshot, the files `.snapshot` and `.windows`, for the state of the log up to `offset`.
 pub(crate) fn store(
-    producers: &Producers,
+    producers: &ProducerStates,
     disk: &Disk,
     dir: &Path,
     offset: Offset,
@@ -63,7 +63,7 @@ pub(crate) fn store(
 pub(crate) fn sync(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<()> {
     [files::SNAPSHOT, files::WINDOWS]
         .iter()
-        .try_for_each(|extension| disk.open(&files::path(dir, offset, extension), Open::ReadWrite)?.sync_data())
+        .try_for_each(|extension| disk.open(&files::path(dir, offset, extension), OpenMode::ReadWrite)?.sync_data())
 }
 
 /// The producers' state in the newest snapshots of a log. The headers of the batches that follow the snapshots are still to be
@@ -71,12 +71,12 @@ pub(crate) fn sync(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<()> {
 #[derive(Default)]
 pub(crate) struct NewestSnapshot {
     /// The producers in the newest snapshot that has the last batches of each producer.
-    pub(crate) producers: Producers,
+    pub(crate) producers: ProducerStates,
     /// The offset up to which the snapshot in `producers` covers the log. The headers of later batches must be read.
     pub(crate) from: Offset,
     /// The producers in newer snapshots that have only the last batch of each, as Apache Kafka writes them. They are needed for
-    /// producers whose batches are no longer in the log. See [`Producers::adopt`].
-    pub(crate) without_windows: Producers,
+    /// producers whose batches are no longer in the log. See [`ProducerStates::adopt`].
+    pub(crate) without_windows: ProducerStates,
 }
 
 impl NewestSnapshot {
@@ -89,10 +89,10 @@ impl NewestSnapshot {
         let mut newest = NewestSnapshot::default();
         for offset in offsets.rev() {
             match load(disk, dir, offset)? {
-                Some(Snapshot { producers, has_windows: true }) => {
+                Some(ProducerSnapshot { producers, has_windows: true }) => {
                     return Ok(NewestSnapshot { producers, from: offset, ..newest });
                 }
-                Some(Snapshot { producers, .. }) => newest.without_windows.adopt(producers),
+                Some(ProducerSnapshot { producers, .. }) => newest.without_windows.adopt(producers),
                 None => {}
             }
         }
@@ -102,29 +102,29 @@ impl NewestSnapshot {
 
 /// The producers in one snapshot of a log.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Snapshot {
-    pub(crate) producers: Producers,
+pub(crate) struct ProducerSnapshot {
+    pub(crate) producers: ProducerStates,
     /// `true` if the snapshot has the last five batches of each producer. Kafka's snapshots have only the last one.
     pub(crate) has_windows: bool,
 }
 
 /// Loads the producer snapshot for the log up to `offset`, if there is a valid one.
-pub(crate) fn load(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<Option<Snapshot>> {
+pub(crate) fn load(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<Option<ProducerSnapshot>> {
     let snapshot = files::read_if_there(disk, &files::path(dir, offset, files::SNAPSHOT))?;
     let Some(producers) = snapshot.and_then(|bytes| decode(&bytes, take_producer)) else { return Ok(None) };
     let windows = files::read_if_there(disk, &files::path(dir, offset, files::WINDOWS))?;
     let windows = windows.and_then(|bytes| decode(&bytes, take_window));
     let has_windows = windows.is_some();
-    let producers = Producers(with_windows(producers, windows.unwrap_or_default()));
-    Ok(Some(Snapshot { producers, has_windows }))
+    let producers = ProducerStates(with_windows(producers, windows.unwrap_or_default()));
+    Ok(Some(ProducerSnapshot { producers, has_windows }))
 }
 
 /// Adds the last batches of each producer from the file `.windows` to the state from `.snapshot`, if both files end with the same
 /// batch of the producer.
 fn with_windows(
-    mut producers: BTreeMap<ProducerId, Producer>,
+    mut producers: BTreeMap<ProducerId, ProducerState>,
     windows: BTreeMap<ProducerId, (ProducerEpoch, BatchWindow)>,
-) -> BTreeMap<ProducerId, Producer> {
+) -> BTreeMap<ProducerId, ProducerState> {
     for (id, (epoch, window)) in windows {
         // The two files are replaced one after the other, so a crash may leave them from different moments.
         if let Some(producer) = producers.get_mut(&id)
@@ -137,7 +137,7 @@ fn with_windows(
     producers
 }
 
-fn framed(producers: &Producers, put: impl Fn(&mut Vec<u8>, ProducerId, &Producer)) -> Vec<u8> {
+fn framed(producers: &ProducerStates, put: impl Fn(&mut Vec<u8>, ProducerId, &ProducerState)) -> Vec<u8> {
     let mut bytes = VERSION.to_be_bytes().to_vec();
     bytes.extend_from_slice(&[0; 4]);
     bytes.extend_from_slice(&(producers.0.len() as i32).to_be_bytes());
@@ -150,9 +150,9 @@ fn framed(producers: &Producers, put: impl Fn(&mut Vec<u8>, ProducerId, &Produce
 /// Returns the entries of a snapshot file by producer, or `None` if its bytes are damaged. `take` reads one entry.
 fn decode<T>(
     bytes: &[u8],
-    take: impl Fn(&mut Fields<'_>) -> Option<(ProducerId, T)>,
+    take: impl Fn(&mut FieldReader<'_>) -> Option<(ProducerId, T)>,
 ) -> Option<BTreeMap<ProducerId, T>> {
-    let mut fields = Fields(bytes);
+    let mut fields = FieldReader(bytes);
     let (version, crc) = (fields.i16()?, fields.i32()? as u32);
     if version != VERSION || crc != crc32c(fields.0) {
         return None;
@@ -162,7 +162,7 @@ fn decode<T>(
     items.filter(|_| fields.0.is_empty())
 }
 
-fn put_producer(out: &mut Vec<u8>, id: ProducerId, producer: &Producer) {
+fn put_producer(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
     let none =
         AppendedBatch { last_sequence: -1, last_offset: Offset(-1), offset_delta: 0, timestamp: producer.timestamp };
     let last = producer.window.0.last().unwrap_or(&none);
@@ -175,17 +175,17 @@ fn put_producer(out: &mut Vec<u8>, id: ProducerId, producer: &Producer) {
     out.extend_from_slice(&producer.transaction_start.map_or(-1, |offset| offset.0).to_be_bytes());
 }
 
-fn take_producer(fields: &mut Fields<'_>) -> Option<(ProducerId, Producer)> {
+fn take_producer(fields: &mut FieldReader<'_>) -> Option<(ProducerId, ProducerState)> {
     let (id, epoch) = take_identity(fields)?;
     let last = take_batch(fields)?;
     let (coordinator_epoch, transaction_start) = (fields.i32()?, fields.i64()?);
     let window = if last.last_sequence < 0 { vec![] } else { vec![last] };
     let transaction_start = (transaction_start >= 0).then_some(Offset(transaction_start));
     let timestamp = last.timestamp;
-    Some((id, Producer { epoch, timestamp, coordinator_epoch, transaction_start, window: BatchWindow(window) }))
+    Some((id, ProducerState { epoch, timestamp, coordinator_epoch, transaction_start, window: BatchWindow(window) }))
 }
 
-fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &Producer) {
+fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
     put_identity(out, id, producer.epoch);
     out.push(producer.window.0.len() as u8);
     for batch in &producer.window.0 {
@@ -196,7 +196,7 @@ fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &Producer) {
     }
 }
 
-fn take_window(fields: &mut Fields<'_>) -> Option<(ProducerId, (ProducerEpoch, BatchWindow))> {
+fn take_window(fields: &mut FieldReader<'_>) -> Option<(ProducerId, (ProducerEpoch, BatchWindow))> {
     let (id, epoch) = take_identity(fields)?;
     let count = usize::from(fields.u8()?);
     let batches: Option<Vec<AppendedBatch>> = (0..count).map(|_| take_batch(fields)).collect();
@@ -209,11 +209,11 @@ fn put_identity(out: &mut Vec<u8>, id: ProducerId, epoch: ProducerEpoch) {
     out.extend_from_slice(&epoch.0.to_be_bytes());
 }
 
-fn take_identity(fields: &mut Fields<'_>) -> Option<(ProducerId, ProducerEpoch)> {
+fn take_identity(fields: &mut FieldReader<'_>) -> Option<(ProducerId, ProducerEpoch)> {
     Some((ProducerId(fields.i64()?), ProducerEpoch(fields.i16()?)))
 }
 
-fn take_batch(fields: &mut Fields<'_>) -> Option<AppendedBatch> {
+fn take_batch(fields: &mut FieldReader<'_>) -> Option<AppendedBatch> {
     Some(AppendedBatch {
         last_sequence: fields.i32()?,
         last_offset: Offset(fields.i64()?),
@@ -226,9 +226,9 @@ const VERSION: i16 = 1;
 const CRC_COVERS_FROM: usize = 6;
 
 /// The remaining bytes of a snapshot file. The methods return `None` at its end.
-struct Fields<'a>(&'a [u8]);
+struct FieldReader<'a>(&'a [u8]);
 
-impl Fields<'_> {
+impl FieldReader<'_> {
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (field, rest) = self.0.split_first_chunk::<N>()?;
         self.0 = rest;

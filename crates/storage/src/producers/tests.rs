@@ -22,8 +22,8 @@ fn header(id: i64, epoch: i16, base_sequence: i32, records: i32) -> BatchHeader 
 
 /// Returns the state of producer 7 in epoch 3 after batches of two records: sequence numbers 0, 2, ... 12 at offsets 100, 110,
 /// ...
-fn seven_batches() -> Producers {
-    let mut producers = Producers::default();
+fn seven_batches() -> ProducerStates {
+    let mut producers = ProducerStates::default();
     for index in 0..7 {
         let next = header(7, 3, index * 2, 2);
         assert_eq!(producers.check(&next), SequenceCheck::Next);
@@ -32,7 +32,7 @@ fn seven_batches() -> Producers {
     producers
 }
 
-fn verdict(producers: &Producers, epoch: i16, base_sequence: i32, records: i32) -> String {
+fn verdict(producers: &ProducerStates, epoch: i16, base_sequence: i32, records: i32) -> String {
     match producers.check(&header(7, epoch, base_sequence, records)) {
         SequenceCheck::Next => "next".to_owned(),
         SequenceCheck::Duplicate { base_offset, .. } => format!("duplicate of {base_offset}"),
@@ -70,13 +70,13 @@ fn sequence_numbers_decide_which_batch_is_accepted() {
 
 #[test]
 fn sequence_numbers_wrap() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStates::default();
     producers.update(&header(7, 0, i32::MAX - 1, 2), Offset(0));
     assert_eq!(verdict(&producers, 0, 0, 1), "next");
     producers.update(&header(7, 0, 0, 1), Offset(2));
     producers.update(&header(7, 0, 1, 1), Offset(3));
     assert_eq!(verdict(&producers, 0, i32::MAX - 1, 2), "duplicate of 0");
-    let mut across = Producers::default();
+    let mut across = ProducerStates::default();
     across.update(&header(7, 0, i32::MAX, 3), Offset(0));
     assert_eq!(verdict(&across, 0, 2, 1), "next");
 }
@@ -111,13 +111,13 @@ fn active_producers_are_ordered_by_id() {
     assert!(producers.active().all(|producer| (producer.timestamp, producer.coordinator_epoch) == (Timestamp(50), -1)));
 }
 
-fn ids(producers: &Producers) -> Vec<i64> {
+fn ids(producers: &ProducerStates) -> Vec<i64> {
     producers.active().map(|producer| producer.id.0).collect()
 }
 
 #[test]
 fn the_producers_that_were_idle_the_longest_are_forgotten() {
-    let mut producers = Producers::default();
+    let mut producers = ProducerStates::default();
     let mut transactional = header(0, 0, 0, 1);
     transactional.attributes = Attributes(1 << 4);
     producers.update(&transactional, Offset(0));
@@ -134,9 +134,9 @@ fn the_producers_that_were_idle_the_longest_are_forgotten() {
 /// A broker must be able to start after an attack, even if it has to read the whole log.
 #[test]
 fn a_replay_keeps_a_limited_number_of_producers() {
-    let mut producers = Producers::default();
-    let replayed = (limit::LOG_IDS_MAX * 5 / 4) as i64;
+    let mut producers = ProducerStates::default();
+    let replayed = (id_limit::LOG_IDS_MAX * 5 / 4) as i64;
     (0..replayed).for_each(|id| _ = producers.replay(&header(id, 0, 0, 1), Offset(id)));
-    assert!(producers.len() <= limit::LOG_IDS_MAX, "{}", producers.len());
+    assert!(producers.len() <= id_limit::LOG_IDS_MAX, "{}", producers.len());
     assert_eq!(producers.epoch(ProducerId(replayed - 1)), Some(ProducerEpoch(0)));
 }

@@ -14,24 +14,24 @@ use super::LogReader;
 use crate::files;
 use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
-use crate::producers::{Producers, TransactionChange, snapshot};
+use crate::producers::{ProducerStates, TransactionChange, snapshot};
 use crate::read_error::ReadError;
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 use crate::segment::header_scan::LocatedBatch;
 use crate::shared_log::SegmentList;
-use crate::transactions::{AbortedTransaction, Unstable, is_loss, pick};
+use crate::transactions::{AbortedTransaction, UnstableTransactions, is_loss, pick};
 
 /// The transactions that are open at one position in a log. Each batch from there on moves the position forward.
 pub(crate) struct TransactionReplay {
-    producers: Producers,
-    unstable: Unstable,
+    producers: ProducerStates,
+    unstable: UnstableTransactions,
 }
 
 impl TransactionReplay {
     /// Begins at the position up to which `producers` has the state of the producers.
-    pub(crate) fn new(producers: Producers) -> TransactionReplay {
-        let unstable = Unstable::default();
+    pub(crate) fn new(producers: ProducerStates) -> TransactionReplay {
+        let unstable = UnstableTransactions::default();
         unstable.replace(producers.open_transactions().map(start));
         TransactionReplay { producers, unstable }
     }
@@ -90,7 +90,7 @@ pub(crate) fn in_batches(
 }
 
 /// Returns the producers in the newest snapshot that covers no batch of `segment`, and the offset up to which it covers the log.
-fn producers_before(segment: &Segment) -> io::Result<(Producers, Offset)> {
+fn producers_before(segment: &Segment) -> io::Result<(ProducerStates, Offset)> {
     let (disk, dir) = (segment.files().disk(), segment.files().dir());
     let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
     // A power failure may have torn a snapshot. An older one gives the same state, after a longer replay.
@@ -99,7 +99,7 @@ fn producers_before(segment: &Segment) -> io::Result<(Producers, Offset)> {
             return Ok((snapshot.producers, offset));
         }
     }
-    Ok((Producers::default(), Offset(0)))
+    Ok((ProducerStates::default(), Offset(0)))
 }
 
 impl LogReader {

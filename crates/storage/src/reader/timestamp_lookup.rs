@@ -1,4 +1,4 @@
-//! Lookups by timestamp, exact to the record. This is the only place that decodes stored records.
+//! Lookups by timestamp, exact to the record. They are the only reads that decode stored records.
 //!
 //! The time index tells from which batch on a larger timestamp may come, and the batch headers tell which batches to decode.
 //!
@@ -16,7 +16,7 @@ use std::io;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
-use record::{Batch, Limits, Offset, Record, Timestamp};
+use record::{Batch, DecompressionLimits, Offset, Record, Timestamp};
 
 use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
@@ -25,7 +25,7 @@ use crate::segment::header_scan::LocatedBatch;
 use crate::segment::index::TimeEntry;
 use crate::segment::{LargestTimestamp, Segment};
 
-type FoundRecord = Option<(Offset, Timestamp)>;
+type OffsetAndTimestamp = Option<(Offset, Timestamp)>;
 
 /// Returns the first record with an offset in `range` whose timestamp is at least `timestamp`.
 pub(crate) fn earliest_at_or_after(
@@ -33,7 +33,7 @@ pub(crate) fn earliest_at_or_after(
     timestamp: Timestamp,
     range: &Range<Offset>,
     end: LogPosition,
-) -> Result<FoundRecord, ReadError> {
+) -> Result<OffsetAndTimestamp, ReadError> {
     for segment in overlapping(segments, range) {
         let end = segment.bytes_before(end);
         let found = may_have(segment, timestamp, end).and_then(|may_have| match may_have {
@@ -52,7 +52,7 @@ pub(crate) fn largest(
     segments: &[Arc<Segment>],
     range: &Range<Offset>,
     end: LogPosition,
-) -> Result<FoundRecord, ReadError> {
+) -> Result<OffsetAndTimestamp, ReadError> {
     let mut best: Option<(&Segment, LargestTimestamp)> = None;
     for (index, segment) in overlapping(segments, range).iter().enumerate() {
         let has_next = overlapping(segments, range).get(index + 1).is_some();
@@ -178,7 +178,7 @@ fn earliest_in(
     timestamp: Timestamp,
     range: &Range<Offset>,
     end: u32,
-) -> Result<FoundRecord, ScanError> {
+) -> Result<OffsetAndTimestamp, ScanError> {
     let start = start_where(segment, range.start, end, |entry_timestamp, _| entry_timestamp < timestamp)?;
     let mut scan = segment.scan(start, end);
     while let Some(batch) = next_in(&mut scan, range)? {
@@ -264,7 +264,7 @@ fn largest_between(segment: &Segment, range: &Range<Offset>, end: u32) -> Result
 
 /// Returns the next batch of the scan that has offsets in `range`, or `None` if no such batch follows.
 fn next_in(
-    scan: &mut crate::segment::header_scan::Scan<'_>,
+    scan: &mut crate::segment::header_scan::HeaderScan<'_>,
     range: &Range<Offset>,
 ) -> Result<Option<LocatedBatch>, ScanError> {
     while let Some(batch) = scan.next()? {
@@ -322,7 +322,7 @@ fn first_record(
     batch: &LocatedBatch,
     timestamp: Timestamp,
     range: &Range<Offset>,
-) -> io::Result<FoundRecord> {
+) -> io::Result<OffsetAndTimestamp> {
     let mut found = None;
     let is_readable = each_record(segment, batch, |record| {
         if !range.contains(&record.offset) || record.timestamp < timestamp {
@@ -339,7 +339,7 @@ fn first_largest_record(
     position: u32,
     range: &Range<Offset>,
     end: u32,
-) -> Result<FoundRecord, ScanError> {
+) -> Result<OffsetAndTimestamp, ScanError> {
     match segment.scan(position, end).next()? {
         Some(batch) => Ok(largest_record(segment, &batch, range)?),
         None => Ok(None),
@@ -347,8 +347,8 @@ fn first_largest_record(
 }
 
 /// Returns the record of `batch` in `range` with the largest timestamp, the first one if there are several.
-fn largest_record(segment: &Segment, batch: &LocatedBatch, range: &Range<Offset>) -> io::Result<FoundRecord> {
-    let mut best: FoundRecord = None;
+fn largest_record(segment: &Segment, batch: &LocatedBatch, range: &Range<Offset>) -> io::Result<OffsetAndTimestamp> {
+    let mut best: OffsetAndTimestamp = None;
     let is_readable = each_record(segment, batch, |record| {
         if range.contains(&record.offset) && best.is_none_or(|(_, timestamp)| record.timestamp > timestamp) {
             best = Some((record.offset, record.timestamp));
@@ -360,7 +360,7 @@ fn largest_record(segment: &Segment, batch: &LocatedBatch, range: &Range<Offset>
 
 /// Returns the single record that a batch counts as if it can't be decoded: its first offset in `range` with the batch's largest
 /// timestamp.
-fn by_header(batch: &LocatedBatch, range: &Range<Offset>) -> FoundRecord {
+fn by_header(batch: &LocatedBatch, range: &Range<Offset>) -> OffsetAndTimestamp {
     Some((batch.header.base_offset.max(range.start), batch.header.max_timestamp))
 }
 
@@ -375,8 +375,7 @@ fn each_record(
     segment.log()?.read_exact_at(&mut bytes, u64::from(batch.position))?;
     let Some(view) = Batch::parse(&bytes).ok().filter(Batch::crc_ok) else { return Ok(false) };
     let mut scratch = Vec::new();
-    // Producers may store batches that shrink by any ratio. The size bounds the memory.
-    let limits = Limits::any_ratio();
+    let limits = DecompressionLimits::any_ratio();
     let Ok(records) = view.records(&limits, &mut scratch) else { return Ok(false) };
     for record in records {
         match record {

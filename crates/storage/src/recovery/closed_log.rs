@@ -10,12 +10,12 @@ use crate::segment::active::ActiveSegment;
 use crate::segment::indexer::Indexer;
 use crate::segment::{ClosedSegment, Segment};
 
-use super::context::OpeningLog;
-use super::recovered_log::{Durability, Recovered};
+use super::context::RecoveryContext;
+use super::recovered_log::{Durability, RecoveredLog};
 use super::transaction_index;
 
 /// Returns the opened log that `closed` describes, or `None` if the description contradicts the checkpoints of the log directory.
-pub(super) fn resume(opening: OpeningLog<'_>, closed: ClosedLog) -> Option<Recovered> {
+pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLog) -> Option<RecoveredLog> {
     let (last, sealed) = closed.segments.split_last()?;
     if closed.next_offset < opening.start {
         return None;
@@ -35,7 +35,7 @@ pub(super) fn resume(opening: OpeningLog<'_>, closed: ClosedLog) -> Option<Recov
     if producers.had_transactions() {
         transaction_index::check_last(&segments, last.size, closed.next_offset).ok()?;
     }
-    Some(Recovered {
+    Some(RecoveredLog {
         log_start_offset: opening.start.max(segments[0].base_offset),
         segments,
         active,

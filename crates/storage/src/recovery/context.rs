@@ -14,7 +14,7 @@ use crate::segment::Segment;
 
 /// The choice of who syncs the files that recovery accepts, and when.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Syncs {
+pub(crate) enum RecoverySyncMode {
     /// Recovery syncs each file of the log itself.
     PerFile,
     /// The caller syncs the filesystem once for many logs, before any of them is used or its recovery point is noted.
@@ -25,13 +25,13 @@ pub(crate) enum Syncs {
 
 /// The files and settings of a log that is being opened, and what is known about the log beforehand.
 #[derive(Clone, Copy)]
-pub(super) struct OpeningLog<'a> {
+pub(super) struct RecoveryContext<'a> {
     pub(super) dir: &'a LogDir,
     /// The path of the log's own directory.
     pub(super) path: &'a Path,
     pub(super) files: &'a Arc<LogFiles>,
     pub(super) config: &'a LogConfig,
-    pub(super) syncs: Syncs,
+    pub(super) syncs: RecoverySyncMode,
     /// The log start offset in the checkpoint of the log directory.
     pub(super) start: Offset,
     /// `true` if the log directory has a checkpoint of recovery points. A log without a line in it was synced up to offset 0.
@@ -40,7 +40,7 @@ pub(super) struct OpeningLog<'a> {
     pub(super) durable_below: Offset,
 }
 
-impl<'a> OpeningLog<'a> {
+impl<'a> RecoveryContext<'a> {
     pub(super) fn disk(self) -> &'a Disk {
         self.dir.disk()
     }
@@ -51,8 +51,8 @@ impl<'a> OpeningLog<'a> {
 
     pub(super) fn sync_data(self, file: &File) -> io::Result<()> {
         match self.syncs {
-            Syncs::PerFile => self.dir.watch_sync(file.sync_data()),
-            Syncs::ByCaller | Syncs::Deferred => Ok(()),
+            RecoverySyncMode::PerFile => self.dir.watch_sync(file.sync_data()),
+            RecoverySyncMode::ByCaller | RecoverySyncMode::Deferred => Ok(()),
         }
     }
 }

@@ -10,8 +10,8 @@
 
 use std::io;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use super::quarantine;
 use crate::files::{self, checkpoint};
 use crate::segment::removed_batches::crc_of;
@@ -21,8 +21,8 @@ use crate::segment::{Damage, Segment};
 /// no such file. Returns `None` if the file is invalid or contradicts the segment, whose length is `len` bytes. The segment must
 /// then be verified again.
 pub(super) fn known(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segment: &Segment,
     len: u32,
 ) -> io::Result<Option<Vec<Damage>>> {
@@ -46,8 +46,8 @@ pub(super) fn known(
 /// Reports the damage `found` in a segment as an error, and stores it as [`store`] does. Removes the list of earlier damage if there is
 /// none any more.
 pub(super) fn remember(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segment: &Segment,
     found: &[Damage],
 ) -> io::Result<()> {
@@ -67,7 +67,7 @@ pub(super) fn remember(
 
 /// Copies the damaged bytes of a segment to the directory `quarantine` for the operator, and stores their positions durably in place
 /// of earlier ones.
-pub(super) fn store(opening: OpeningLog<'_>, segment: &Segment, found: &[Damage]) -> io::Result<()> {
+pub(super) fn store(opening: RecoveryContext<'_>, segment: &Segment, found: &[Damage]) -> io::Result<()> {
     let path = files::path(opening.path, segment.base_offset, files::DAMAGE);
     let log = segment.log()?;
     let mut lines = Vec::with_capacity(found.len());

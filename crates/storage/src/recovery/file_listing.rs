@@ -4,12 +4,12 @@ use std::io;
 
 use record::Offset;
 
-use super::context::OpeningLog;
+use super::context::RecoveryContext;
 use crate::files::{self, offset_gaps};
 
 /// The files of a log by their kind, each in ascending order. Unknown files are left alone.
 #[derive(Debug, Default)]
-pub(super) struct Listing {
+pub(super) struct LogFileListing {
     pub(super) logs: Vec<Offset>,
     pub(super) snapshots: Vec<Offset>,
     pub(super) windows: Vec<Offset>,
@@ -26,9 +26,9 @@ pub(super) struct Listing {
     pub(super) unfinished: Vec<String>,
 }
 
-impl Listing {
-    pub(super) fn read(opening: OpeningLog<'_>) -> io::Result<Listing> {
-        let mut listing = Listing::default();
+impl LogFileListing {
+    pub(super) fn read(opening: RecoveryContext<'_>) -> io::Result<LogFileListing> {
+        let mut listing = LogFileListing::default();
         for entry in opening.disk().read_dir(opening.path)? {
             if !entry.is_dir {
                 listing.add(entry.name);

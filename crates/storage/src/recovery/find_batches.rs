@@ -10,7 +10,7 @@ use crate::segment::header_scan::is_plausible;
 
 /// The batches and the damage that were found in a range of a segment.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Extent {
+pub(crate) struct ValidBatchExtent {
     /// The position in the segment at which the last valid batch ends.
     pub(crate) end: u32,
     /// The offset after the last valid batch of the segment.
@@ -43,10 +43,10 @@ pub(crate) fn find_batches(
     offsets: Range<Offset>,
     has_gaps: bool,
     mut see: impl FnMut(&BatchHeader, u32),
-) -> io::Result<Extent> {
+) -> io::Result<ValidBatchExtent> {
     let wasted_max = WASTED_SEGMENTS * u64::from(len);
     let mut bytes = BufferedSegment { file, len, has_gaps, buffer: Vec::new(), from: 0, wasted: 0, wasted_max };
-    let mut extent = Extent { end: position, next_offset: offsets.start, damage: Vec::new() };
+    let mut extent = ValidBatchExtent { end: position, next_offset: offsets.start, damage: Vec::new() };
     while extent.end < len {
         let expected = extent.next_offset..offsets.end;
         // Behind damage any offset may come next, because nobody knows how many records are lost.

@@ -4,10 +4,10 @@ use std::io;
 
 use record::Offset;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
-use super::lost_writes::{self, CrashState, Gap};
-use super::verification_start::Trusted;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
+use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
+use super::verification_start::TrustedPrefix;
 use super::{damage_file, segment_verification};
 use crate::config::LogConfig;
 use crate::files;
@@ -37,12 +37,12 @@ impl LastSegment {
 /// completes its indexes. If the crash took a batch and left later ones, returns the gap, at which the log must end, instead of
 /// the segment.
 pub(super) fn verify(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
-    trusted: Trusted,
-    crash: &CrashState,
-) -> io::Result<Result<LastSegment, Gap>> {
+    trusted: TrustedPrefix,
+    crash: &CrashAssumptions,
+) -> io::Result<Result<LastSegment, LostWriteGap>> {
     let verified = segment_verification::read(opening, listing, base_offset, None, trusted)?;
     // Before anything is changed, because the log may end earlier than this segment's last batch.
     if let Some(gap) = lost_writes::find(opening, listing, crash, &verified, None)? {
@@ -70,9 +70,9 @@ pub(super) fn verify(
 /// at the end of the log, like after any torn write. If the empty segment stayed, they would count as damage, readers could never
 /// pass it, and nothing would be saved by that. Below the recovery point nothing can be missing that way.
 pub(super) fn drop_empty<'l>(
-    opening: OpeningLog<'_>,
-    listing: &'l Listing,
-    trusted: Trusted,
+    opening: RecoveryContext<'_>,
+    listing: &'l LogFileListing,
+    trusted: TrustedPrefix,
     recovery_point: Offset,
 ) -> io::Result<&'l [Offset]> {
     let mut logs = &listing.logs[..];
@@ -101,8 +101,8 @@ pub(super) fn drop_empty<'l>(
 
 /// Finds the end of the last segment of a closed log. Returns `None` if the files show that the log was not closed.
 pub(super) fn resume(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
 ) -> io::Result<Option<LastSegment>> {
     let segment = opening.segment(base_offset)?;

@@ -14,7 +14,7 @@
 //! - `flush.messages` is 1, so that every segment was synced before the next one began. Only the last segment can have a gap then. No
 //!   write behind the gap was acknowledged, because a sync covers all writes before it.
 //!
-//! The copy of a leader's log may have legal gaps between its batches (see `log/append_finished.rs`). They can't be confused with lost
+//! The copy of a leader's log may have legal gaps between its batches (see `log/append_as_follower.rs`). They can't be confused with lost
 //! writes: no bytes are missing between the two batches in the file, and no legal gap above the recovery point lies between two
 //! segments.
 //!
@@ -27,8 +27,8 @@ use std::ops::{Range, RangeInclusive};
 use host::File;
 use record::{BatchHeader, HEADER_LEN, Offset};
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use super::find_batches::DamagedBytes;
 use super::quarantine;
 use super::segment_verification::VerifiedSegment;
@@ -36,7 +36,7 @@ use crate::segment::Segment;
 use crate::segment::header_scan::is_plausible;
 
 /// The offset below which a log was synced before a crash, and whether the crash may have taken later writes out of its middle.
-pub(super) struct CrashState {
+pub(super) struct CrashAssumptions {
     /// The recovery point: the offset below which all records of the log were synced.
     pub(super) recovery_point: Offset,
     /// `true` if the crash may have taken writes to the log and left later ones.
@@ -45,7 +45,7 @@ pub(super) struct CrashState {
 
 /// The position at which a log has to end, because a power failure took the next batch and left later ones.
 #[derive(Debug)]
-pub(super) struct Gap {
+pub(super) struct LostWriteGap {
     segment: Offset,
     position: u32,
 }
@@ -53,12 +53,12 @@ pub(super) struct Gap {
 /// Returns the first gap of a segment: the position at which a power failure took a batch and left later ones. The segment was
 /// verified from the recovery point on. `next` is the base offset of the next segment, if there is one.
 pub(super) fn find(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
-    crash: &CrashState,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    crash: &CrashAssumptions,
     verified: &VerifiedSegment,
     next: Option<Offset>,
-) -> io::Result<Option<Gap>> {
+) -> io::Result<Option<LostWriteGap>> {
     let segment = verified.segment.base_offset;
     let is_synced = next.is_some() && opening.config.syncs_before_roll();
     // A hole that an earlier recovery has listed as damage was there before this crash.
@@ -73,17 +73,17 @@ pub(super) fn find(
     for DamagedBytes { bytes, offset } in &extent.damage {
         let missing = *offset..goes_on_at(log, bytes.end, len)?.or(next).unwrap_or(Offset(i64::MAX));
         if is_given_up(missing) && is_lost(log, bytes.start, len, &from(*offset))? {
-            return Ok(Some(Gap { segment, position: bytes.start }));
+            return Ok(Some(LostWriteGap { segment, position: bytes.start }));
         }
     }
     let is_short = next.is_some_and(|next| extent.next_offset < next && is_given_up(extent.next_offset..next));
     let is_gap = is_short && ends_early(log, extent.end, len, &from(extent.next_offset))?;
-    Ok(is_gap.then_some(Gap { segment, position: extent.end }))
+    Ok(is_gap.then_some(LostWriteGap { segment, position: extent.end }))
 }
 
 /// Ends the log at `gap`, where a power failure took a batch and left later ones. Moves everything behind the gap to the
 /// directory `quarantine`, the newest segment first, so that a crash on the way leaves the gap where it is.
-pub(super) fn cut(opening: OpeningLog<'_>, gap: &Gap) -> io::Result<()> {
+pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Result<()> {
     opening.dir.note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
     let (log, len) = (segment.log()?, segment.file_len()?);
@@ -91,7 +91,7 @@ pub(super) fn cut(opening: OpeningLog<'_>, gap: &Gap) -> io::Result<()> {
     quarantine::copy(opening, &log, gap.segment, gap.position..len)?;
     let (mut segments, mut bytes) = (0, u64::from(len - gap.position));
     // The newest segment goes first, so that a crash leaves the gap, and the next start continues here.
-    for behind in Listing::read(opening)?.logs.iter().rev().take_while(|base| **base > gap.segment) {
+    for behind in LogFileListing::read(opening)?.logs.iter().rev().take_while(|base| **base > gap.segment) {
         bytes += quarantine::take(opening, *behind)?;
         segments += 1;
     }

@@ -7,22 +7,22 @@ use std::sync::Arc;
 
 use record::Offset;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use super::transaction_index;
 use crate::files::io_errors::is_storage_full;
 use crate::files::{self, Durable};
 use crate::leader_epochs::LeaderEpochs;
 use crate::producers::snapshot::NewestSnapshot;
-use crate::producers::{Producers, snapshot};
+use crate::producers::{ProducerStates, snapshot};
 use crate::read_error::ScanError;
 use crate::segment::Segment;
 use crate::segment::header_replay::{replay, start_of};
 use crate::segment::header_scan::LocatedBatch;
 
 /// The state of a log besides its batches: its producers and leader epochs.
-pub(super) struct LogState {
-    pub(super) producers: Producers,
+pub(super) struct ProducersAndEpochs {
+    pub(super) producers: ProducerStates,
     pub(super) epochs: LeaderEpochs,
     /// The number of bytes of the last segment that a snapshot of the producers covers. The writer of the log decides by it when
     /// to take the next one.
@@ -32,12 +32,12 @@ pub(super) struct LogState {
 /// Loads the producers and leader epochs that closing the log wrote. Returns `None` if a part is missing or contradicts the
 /// batches. The last segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 pub(super) fn closed(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
-) -> io::Result<Option<LogState>> {
+) -> io::Result<Option<ProducersAndEpochs>> {
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
     let is_empty = segments.len() == 1 && last_size == 0;
     let epochs = match load_epochs(opening, segments, last_size, ends.clone())? {
@@ -52,19 +52,23 @@ pub(super) fn closed(
     // The directories of Apache Kafka have no such files.
     let needs_windows = !listing.windows.is_empty();
     let snapshot = loaded.filter(|snapshot| snapshot.has_windows || !needs_windows);
-    Ok(snapshot.map(|snapshot| LogState { producers: snapshot.producers, epochs, snapshot_position: last_size }))
+    Ok(snapshot.map(|snapshot| ProducersAndEpochs {
+        producers: snapshot.producers,
+        epochs,
+        snapshot_position: last_size,
+    }))
 }
 
 /// Restores the producers of a log that was closed without a snapshot at its end, from the newest snapshot and the few batch
 /// headers after it. Returns `None` if there are too many of these for a log that was closed ([`needs_none_to_close`]).
 fn closed_without(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
     end: Offset,
     epochs: LeaderEpochs,
-) -> io::Result<Option<LogState>> {
+) -> io::Result<Option<ProducersAndEpochs>> {
     if listing.snapshots.last().is_some_and(|newest| *newest > end) {
         return Ok(None);
     }
@@ -76,7 +80,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch).map(drop))?;
     producers.adopt(without_windows);
-    Ok(Some(LogState { producers, epochs, snapshot_position }))
+    Ok(Some(ProducersAndEpochs { producers, epochs, snapshot_position }))
 }
 
 /// Returns whether a log without producers can be closed without another snapshot. The newest snapshot covers `snapshot_position`
@@ -100,12 +104,12 @@ const REPLAY_BYTES_MAX: u32 = 1 << 20;
 /// batches after them. Removes snapshots of batches that no longer exist, before other batches get their offsets. The last
 /// segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 pub(super) fn rebuild(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
-) -> io::Result<LogState> {
+) -> io::Result<ProducersAndEpochs> {
     remove_unused_snapshots(opening, listing, segments, ends.end)?;
     // Before the snapshots are loaded and the batches are replayed, which add to these indexes.
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
@@ -150,7 +154,7 @@ pub(super) fn rebuild(
     if loaded.unwrap_or_default() != epochs {
         epochs.store(opening.disk(), opening.path, Durable::Yes)?;
     }
-    Ok(LogState { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
+    Ok(ProducersAndEpochs { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
 }
 
 /// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin in an
@@ -163,7 +167,7 @@ fn position_in_last(segments: &[Arc<Segment>], last_size: u32, offset: Offset) -
 /// Loads the checkpoint of leader epochs. Returns `None` if a start offset in it contradicts the batch there. The last segment
 /// has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 fn load_epochs(
-    opening: OpeningLog<'_>,
+    opening: RecoveryContext<'_>,
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
@@ -218,7 +222,7 @@ fn is_as_new_as(epochs: &LeaderEpochs, segments: &[Arc<Segment>], last_size: u32
 }
 
 /// Updates the state of the producer for its batch in `segment`. Returns whether the batch is a transaction marker.
-fn update(producers: &mut Producers, segment: &Segment, batch: &LocatedBatch) -> io::Result<bool> {
+fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatch) -> io::Result<bool> {
     producers.replay(&batch.header, batch.header.base_offset);
     let marker = batch.marker(segment)?;
     if let Some(marker) = marker {
@@ -247,8 +251,8 @@ fn last_of(segments: &[Arc<Segment>], index: usize, size: u32) -> Result<Option<
 /// Removes all producer snapshots above the end of the log, `next_offset`, and all others that are neither at the start of a
 /// segment nor the newest.
 fn remove_unused_snapshots(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     next_offset: Offset,
 ) -> io::Result<()> {

@@ -14,25 +14,25 @@ use std::path::PathBuf;
 use host::File;
 use record::Offset;
 
-use super::context::OpeningLog;
+use super::context::RecoveryContext;
 use crate::files;
-use crate::segment::removed_batches::{Keep, numbered};
+use crate::segment::removed_batches::{RemovedBatchesDir, numbered};
 
 /// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that readers
 /// no longer get. Does nothing if the same bytes were copied before.
-pub(super) fn copy(opening: OpeningLog<'_>, log: &File, segment: Offset, range: Range<u32>) -> io::Result<()> {
+pub(super) fn copy(opening: RecoveryContext<'_>, log: &File, segment: Offset, range: Range<u32>) -> io::Result<()> {
     if range.is_empty() {
         return Ok(());
     }
     let stem = format!("{:020}-{}-{}", segment.0, range.start, range.end - range.start);
-    let keep = Keep::quarantine(opening.disk(), opening.path)?;
+    let keep = RemovedBatchesDir::quarantine(opening.disk(), opening.path)?;
     keep.copy_as(opening.disk(), log, range, |attempt| numbered(&stem, attempt))
 }
 
 /// Moves the file of batches of a segment, durably, to the directory `quarantine`, which keeps bytes that readers no longer get.
 /// Removes the other files of the segment first, because they can be rebuilt. Returns the size of the file of batches; an empty
 /// one is removed.
-pub(super) fn take(opening: OpeningLog<'_>, segment: Offset) -> io::Result<u64> {
+pub(super) fn take(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<u64> {
     for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::DAMAGE] {
         match opening.disk().remove_file(&files::path(opening.path, segment, extension)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -46,7 +46,7 @@ pub(super) fn take(opening: OpeningLog<'_>, segment: Offset) -> io::Result<u64> 
     if bytes == 0 {
         opening.disk().remove_file(&log)?;
     } else {
-        let keep = Keep::quarantine(opening.disk(), opening.path)?;
+        let keep = RemovedBatchesDir::quarantine(opening.disk(), opening.path)?;
         opening.disk().rename(&log, &keep.free_name(opening.disk(), segment)?)?;
         // The new name is durable first, so that a power failure leaves the file with at least one name.
         opening.disk().sync_dir(&keep.dir)?;
@@ -56,6 +56,6 @@ pub(super) fn take(opening: OpeningLog<'_>, segment: Offset) -> io::Result<u64> 
 }
 
 /// Returns a free path for a whole segment in the directory `quarantine/<log>`, and creates that directory durably.
-pub(super) fn free_name(opening: OpeningLog<'_>, segment: Offset) -> io::Result<PathBuf> {
-    Keep::quarantine(opening.disk(), opening.path)?.free_name(opening.disk(), segment)
+pub(super) fn free_name(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<PathBuf> {
+    RemovedBatchesDir::quarantine(opening.disk(), opening.path)?.free_name(opening.disk(), segment)
 }

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use record::Offset;
 
 use crate::leader_epochs::LeaderEpochs;
-use crate::producers::Producers;
+use crate::producers::ProducerStates;
 use crate::segment::Segment;
 use crate::segment::active::ActiveSegment;
 
 /// The result of opening a log: its segments, offsets, producers and leader epochs, from which the writer starts.
-pub(crate) struct Recovered {
+pub(crate) struct RecoveredLog {
     pub(crate) segments: Vec<Arc<Segment>>,
     pub(crate) active: ActiveSegment,
     pub(crate) log_start_offset: Offset,
     pub(crate) next_offset: Offset,
-    pub(crate) producers: Producers,
+    pub(crate) producers: ProducerStates,
     pub(crate) epochs: LeaderEpochs,
     /// The number of bytes of the active segment that a snapshot of the producers covers. The writer of the log decides by it
     /// when to take the next one.
@@ -37,7 +37,7 @@ pub(crate) enum Durability {
     Below(Offset),
 }
 
-impl Recovered {
+impl RecoveredLog {
     /// Returns the recovery point of the opened log: the offset below which it is durable, or will be when it is used.
     pub(crate) fn recovery_point(&self) -> Offset {
         match self.durability {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use record::Offset;
 
-use super::context::{OpeningLog, Syncs};
+use super::context::{RecoveryContext, RecoverySyncMode};
 use super::{damage_file, quarantine};
 use crate::config::LogConfig;
 use crate::files;
@@ -37,8 +37,9 @@ pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Res
 }
 
 /// Returns the log of `segment`, which is open already, in the form that the functions of recovery take.
-fn opened<'a>(dir: &'a LogDir, config: &'a LogConfig, segment: &'a Segment) -> OpeningLog<'a> {
+fn opened<'a>(dir: &'a LogDir, config: &'a LogConfig, segment: &'a Segment) -> RecoveryContext<'a> {
     let files = segment.files();
-    let (syncs, start, has_recovery_point, durable_below) = (Syncs::PerFile, Offset(0), true, Offset(i64::MAX));
-    OpeningLog { dir, path: files.dir(), files, config, syncs, start, has_recovery_point, durable_below }
+    let (syncs, start, has_recovery_point, durable_below) =
+        (RecoverySyncMode::PerFile, Offset(0), true, Offset(i64::MAX));
+    RecoveryContext { dir, path: files.dir(), files, config, syncs, start, has_recovery_point, durable_below }
 }

@@ -4,12 +4,12 @@ use std::io;
 
 use record::Offset;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use super::last_segment::find_end;
-use super::lost_writes::{self, CrashState, Gap};
+use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
 use super::segment_verification::VerifiedSegment;
-use super::verification_start::Trusted;
+use super::verification_start::TrustedPrefix;
 use super::{damage_file, segment_verification};
 use crate::read_error::ScanError;
 use crate::segment::{Damage, Segment};
@@ -20,20 +20,20 @@ use crate::segment::{Damage, Segment};
 /// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in between, or
 /// the log was compacted. Readers pass such a gap, as in Apache Kafka.
 pub(super) fn trust(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
     next: Offset,
 ) -> io::Result<Segment> {
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
     let Some(known) = damage_file::known(opening, listing, &segment, size)? else {
-        return verify(opening, listing, base_offset, next, Trusted::Nothing);
+        return verify(opening, listing, base_offset, next, TrustedPrefix::Nothing);
     };
     let segment = segment.with_damage(known);
     let end = end(&segment, size)?;
     if end.is_none_or(|end| end > next) || !indexes_fit(&segment, size)? {
-        return verify(opening, listing, base_offset, next, Trusted::Nothing);
+        return verify(opening, listing, base_offset, next, TrustedPrefix::Nothing);
     }
     let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
     if let Some(end) = end.filter(|end| *end < next && !ends_in_damage) {
@@ -43,7 +43,7 @@ pub(super) fn trust(
     Ok(segment)
 }
 
-fn report_gap(opening: OpeningLog<'_>, listing: &Listing, end: Offset, next: Offset) {
+fn report_gap(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset, next: Offset) {
     if next > listing.compacted_below {
         tracing::warn!(log = %opening.path.display(), from = end.0, to = next.0,
             "the log has no records between these offsets, perhaps because a segment was removed; readers pass the gap");
@@ -51,7 +51,7 @@ fn report_gap(opening: OpeningLog<'_>, listing: &Listing, end: Offset, next: Off
 }
 
 /// Opens a segment below the log start offset without verifying it, because nobody reads it any more.
-pub(super) fn keep(opening: OpeningLog<'_>, base_offset: Offset) -> io::Result<Segment> {
+pub(super) fn keep(opening: RecoveryContext<'_>, base_offset: Offset) -> io::Result<Segment> {
     let segment = opening.segment(base_offset)?;
     segment.seal(segment.file_len()?);
     Ok(segment)
@@ -60,11 +60,11 @@ pub(super) fn keep(opening: OpeningLog<'_>, base_offset: Offset) -> io::Result<S
 /// Verifies a sealed segment, except for the part that `trusted` exempts. If offsets are missing between its last batch and
 /// `next`, the base offset of the next segment, that is reported, but it isn't damage.
 fn verify(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
     next: Offset,
-    trusted: Trusted,
+    trusted: TrustedPrefix,
 ) -> io::Result<Segment> {
     let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
     let end = verified.extent.next_offset;
@@ -80,13 +80,13 @@ fn verify(
 /// Verifies a sealed segment after a crash, from the offset on below which all records were synced. If the crash took a batch and
 /// left later ones, returns the gap, at which the log must end, instead of the segment.
 pub(super) fn recover(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
     next: Offset,
-    crash: &CrashState,
-) -> io::Result<Result<Segment, Gap>> {
-    let trusted = Trusted::Below(crash.recovery_point);
+    crash: &CrashAssumptions,
+) -> io::Result<Result<Segment, LostWriteGap>> {
+    let trusted = TrustedPrefix::Below(crash.recovery_point);
     let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
     match lost_writes::find(opening, listing, crash, &verified, Some(next))? {
         Some(gap) => Ok(Err(gap)),
@@ -97,8 +97,8 @@ pub(super) fn recover(
 /// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. Bytes after its last
 /// valid batch count as damage, and so do batches that are missing below the offset `next`.
 fn settle(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     mut verified: VerifiedSegment,
     next: Offset,
 ) -> io::Result<Segment> {

@@ -4,12 +4,12 @@ use std::io;
 
 use record::Offset;
 
-use super::context::OpeningLog;
+use super::context::RecoveryContext;
 use super::damage_file;
-use super::file_listing::Listing;
-use super::find_batches::{DamagedBytes, Extent, find_batches};
-use super::verification_start::{Trusted, VerifyFrom};
-use crate::segment::index::{Entry, Index, OffsetEntry, TimeEntry};
+use super::file_listing::LogFileListing;
+use super::find_batches::{DamagedBytes, ValidBatchExtent, find_batches};
+use super::verification_start::{TrustedPrefix, VerificationStart};
+use crate::segment::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry};
 use crate::segment::indexer::Indexer;
 use crate::segment::{Damage, Segment};
 
@@ -17,7 +17,7 @@ use crate::segment::{Damage, Segment};
 pub(super) struct VerifiedSegment {
     pub(super) segment: Segment,
     pub(super) len: u32,
-    pub(super) extent: Extent,
+    pub(super) extent: ValidBatchExtent,
     pub(super) found: Vec<Damage>,
     pub(super) indexer: Indexer,
     offsets_kept: u32,
@@ -29,23 +29,23 @@ pub(super) struct VerifiedSegment {
 /// Finds the valid batches in the part of the segment that `trusted` doesn't exempt from verification. Their offsets are below
 /// `limit`, if there is one. Changes nothing.
 pub(super) fn read(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     base_offset: Offset,
     limit: Option<Offset>,
-    trusted: Trusted,
+    trusted: TrustedPrefix,
 ) -> io::Result<VerifiedSegment> {
     let segment = opening.segment(base_offset)?;
     let len = segment.file_len()?;
     let (known, trusted) = match damage_file::known(opening, listing, &segment, len)? {
         Some(known) => (known, trusted),
         // A list of damage that contradicts the segment shows that its bytes have changed.
-        None => (Vec::new(), Trusted::Nothing),
+        None => (Vec::new(), TrustedPrefix::Nothing),
     };
     let segment = segment.with_damage(known);
-    let start = VerifyFrom::find(opening, &segment, len, trusted)?;
+    let start = VerificationStart::find(opening, &segment, len, trusted)?;
     let limit = limit.unwrap_or(segment.offset_limit()).min(segment.offset_limit());
-    let VerifyFrom { position, offset, mut indexer, offsets_kept, times_kept, mut offsets, mut times } = start;
+    let VerificationStart { position, offset, mut indexer, offsets_kept, times_kept, mut offsets, mut times } = start;
     let extent = find_batches(&*segment.log()?, position, len, offset..limit, listing.has_gaps, |header, position| {
         let (entry, time) = indexer.pass(header, position);
         offsets.extend(entry);
@@ -69,7 +69,11 @@ impl VerifiedSegment {
     }
 
     /// Stores the damage of the segment, and writes the index entries that are missing or wrong.
-    pub(super) fn settle(self, opening: OpeningLog<'_>, listing: &Listing) -> io::Result<(Segment, Indexer)> {
+    pub(super) fn settle(
+        self,
+        opening: RecoveryContext<'_>,
+        listing: &LogFileListing,
+    ) -> io::Result<(Segment, Indexer)> {
         // The damage is stored first. The new index entries lie behind it, and the next start trusts what they cover.
         damage_file::remember(opening, listing, &self.segment, &self.found)?;
         complete(&self.segment.offset_index, self.offsets_kept, &self.offsets)?;
@@ -78,7 +82,7 @@ impl VerifiedSegment {
     }
 }
 
-fn complete<E: Entry>(index: &Index<E>, kept: u32, added: &[E]) -> io::Result<()> {
+fn complete<E: IndexEntry>(index: &SparseIndex<E>, kept: u32, added: &[E]) -> io::Result<()> {
     if !index.has_exactly(kept) {
         index.keep_first(kept)?;
     }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use record::Offset;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use crate::producers::snapshot::NewestSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
@@ -20,8 +20,8 @@ use crate::transactions::is_loss;
 ///
 /// The indexes of Apache Kafka and of earlier versions get a note, so that a later loss is noticed.
 pub(super) fn check_all(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
     end: Offset,
@@ -68,8 +68,8 @@ pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> i
 /// `durable`. Below that offset the indexes are as they were written. The last segment has `last_size` bytes, and `ends` has the log
 /// start offset and the log end offset.
 pub(super) fn restore(
-    opening: OpeningLog<'_>,
-    listing: &Listing,
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,

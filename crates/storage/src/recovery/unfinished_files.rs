@@ -13,16 +13,16 @@
 
 use std::io;
 
-use host::Open;
+use host::OpenMode;
 use record::Offset;
 
-use super::context::OpeningLog;
-use super::file_listing::Listing;
+use super::context::RecoveryContext;
+use super::file_listing::LogFileListing;
 use super::find_batches::find_batches;
 use crate::files;
 
 /// Finishes or removes the files of operations that a crash interrupted. Returns whether there were any.
-pub(super) fn settle(opening: OpeningLog<'_>, listing: &Listing) -> io::Result<bool> {
+pub(super) fn settle(opening: RecoveryContext<'_>, listing: &LogFileListing) -> io::Result<bool> {
     let of_kind = |end: &'static str| listing.unfinished.iter().filter(move |name| name.ends_with(end));
     let lowest_cleaned = of_kind(".cleaned").filter_map(|name| number(name)).min();
     let mut keep_deleted = false;
@@ -54,8 +54,13 @@ pub(super) fn settle(opening: OpeningLog<'_>, listing: &Listing) -> io::Result<b
 
 /// Removes the segments whose offsets the `.swap` file `name` covers, and gives it and the index files beside it their final names.
 /// Returns `false` and changes nothing if the file doesn't consist of valid batches only.
-fn complete(opening: OpeningLog<'_>, listing: &Listing, name: &str, base_offset: Offset) -> io::Result<bool> {
-    let file = opening.disk().open(&opening.path.join(name), Open::Read)?;
+fn complete(
+    opening: RecoveryContext<'_>,
+    listing: &LogFileListing,
+    name: &str,
+    base_offset: Offset,
+) -> io::Result<bool> {
+    let file = opening.disk().open(&opening.path.join(name), OpenMode::Read)?;
     let Ok(len) = u32::try_from(file.len()?) else { return Ok(false) };
     let limit = base_offset + (i64::from(i32::MAX) + 1);
     // The log cleaner has removed batches.
@@ -86,14 +91,14 @@ fn complete(opening: OpeningLog<'_>, listing: &Listing, name: &str, base_offset:
 }
 
 /// Returns the `.swap` files of one segment, its file of batches last: without it, the others mean nothing.
-fn siblings(listing: &Listing, base_offset: Offset) -> impl Iterator<Item = &String> {
+fn siblings(listing: &LogFileListing, base_offset: Offset) -> impl Iterator<Item = &String> {
     let mine = move |name: &&String| name.ends_with(".swap") && number(name) == Some(base_offset);
     let (logs, others): (Vec<_>, Vec<_>) =
         listing.unfinished.iter().filter(mine).partition(|name| name.ends_with(".log.swap"));
     others.into_iter().chain(logs)
 }
 
-fn remove_siblings(opening: OpeningLog<'_>, listing: &Listing, base_offset: Offset) -> io::Result<()> {
+fn remove_siblings(opening: RecoveryContext<'_>, listing: &LogFileListing, base_offset: Offset) -> io::Result<()> {
     siblings(listing, base_offset).try_for_each(|name| opening.disk().remove_file(&opening.path.join(name)))
 }
 

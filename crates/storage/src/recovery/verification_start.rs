@@ -4,7 +4,7 @@ use std::io;
 
 use record::{Offset, Timestamp};
 
-use super::context::OpeningLog;
+use super::context::RecoveryContext;
 use crate::read_error::ScanError;
 use crate::segment::Segment;
 use crate::segment::index::{OffsetEntry, TimeEntry};
@@ -12,7 +12,7 @@ use crate::segment::indexer::Indexer;
 
 /// The position from which a segment is verified, and the state of its indexes up to there.
 #[derive(Debug)]
-pub(super) struct VerifyFrom {
+pub(super) struct VerificationStart {
     pub(super) position: u32,
     /// The offset of the first batch that is verified.
     pub(super) offset: Offset,
@@ -27,7 +27,7 @@ pub(super) struct VerifyFrom {
 
 /// The part of a segment that needs no verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Trusted {
+pub(super) enum TrustedPrefix {
     /// No batch of the segment is known to be valid, so all of it is verified.
     Nothing,
     /// All batches below this offset are known to be valid, and another batch begins at the offset.
@@ -36,39 +36,47 @@ pub(super) enum Trusted {
     Indexed,
 }
 
-impl VerifyFrom {
+impl VerificationStart {
     /// Returns the start of the segment, so that all of it is verified and its indexes are rebuilt.
-    fn whole(opening: OpeningLog<'_>, segment: &Segment) -> VerifyFrom {
+    fn whole(opening: RecoveryContext<'_>, segment: &Segment) -> VerificationStart {
         let indexer = Indexer::new(segment.base_offset, opening.config.index_interval_bytes);
         let (offsets, times) = (Vec::new(), Vec::new());
-        VerifyFrom { position: 0, offset: segment.base_offset, indexer, offsets_kept: 0, times_kept: 0, offsets, times }
+        VerificationStart {
+            position: 0,
+            offset: segment.base_offset,
+            indexer,
+            offsets_kept: 0,
+            times_kept: 0,
+            offsets,
+            times,
+        }
     }
 
     /// Returns the position from which the segment must be verified, as `trusted` exempts the part before it. Returns the start
     /// of the segment if the files contradict each other.
     pub(super) fn find(
-        opening: OpeningLog<'_>,
+        opening: RecoveryContext<'_>,
         segment: &Segment,
         len: u32,
-        trusted: Trusted,
-    ) -> io::Result<VerifyFrom> {
+        trusted: TrustedPrefix,
+    ) -> io::Result<VerificationStart> {
         let found = match trusted {
-            Trusted::Nothing => Ok(None),
-            Trusted::Below(offset) if offset <= segment.base_offset => Ok(None),
-            Trusted::Below(offset) => from_indexes(opening, segment, len, offset)
+            TrustedPrefix::Nothing => Ok(None),
+            TrustedPrefix::Below(offset) if offset <= segment.base_offset => Ok(None),
+            TrustedPrefix::Below(offset) => from_indexes(opening, segment, len, offset)
                 .and_then(|start| start.map_or(Ok(None), |start| start.advance(segment, len, offset))),
-            Trusted::Indexed => from_indexes(opening, segment, len, Offset(i64::MAX)),
+            TrustedPrefix::Indexed => from_indexes(opening, segment, len, Offset(i64::MAX)),
         };
         match found {
-            Ok(found) => Ok(found.unwrap_or_else(|| VerifyFrom::whole(opening, segment))),
-            Err(ScanError::NoBatch { .. }) => Ok(VerifyFrom::whole(opening, segment)),
+            Ok(found) => Ok(found.unwrap_or_else(|| VerificationStart::whole(opening, segment))),
+            Err(ScanError::NoBatch { .. }) => Ok(VerificationStart::whole(opening, segment)),
             Err(ScanError::Io(error)) => Err(error),
         }
     }
 
     /// Moves the position from which the segment is verified forward to the batch at `offset`. Returns `None` if no batch begins
     /// there.
-    fn advance(mut self, segment: &Segment, len: u32, offset: Offset) -> Result<Option<VerifyFrom>, ScanError> {
+    fn advance(mut self, segment: &Segment, len: u32, offset: Offset) -> Result<Option<VerificationStart>, ScanError> {
         let mut scan = segment.scan(self.position, len);
         while self.offset < offset {
             let Some(batch) = scan.next()? else { return Ok(None) };
@@ -87,16 +95,16 @@ impl VerifyFrom {
 /// Returns the position from which to verify the segment: that of the last batch below `limit` with a correct entry in the offset
 /// index. Returns the start of the segment if none of the last 64 entries is correct.
 fn from_indexes(
-    opening: OpeningLog<'_>,
+    opening: RecoveryContext<'_>,
     segment: &Segment,
     len: u32,
     limit: Offset,
-) -> Result<Option<VerifyFrom>, ScanError> {
+) -> Result<Option<VerificationStart>, ScanError> {
     let offsets = segment.offset_index.ascending()?;
     let absolute = |relative: u32| segment.base_offset + i64::from(relative);
     let below = offsets.partition_point(|entry| absolute(entry.relative_offset) < limit);
     let Some((kept, entry)) = last_agreeing(segment, &offsets[..below], len)? else {
-        return Ok(Some(VerifyFrom::whole(opening, segment)));
+        return Ok(Some(VerificationStart::whole(opening, segment)));
     };
     let Some(batch) = segment.scan(entry.position, len).next()? else { return Ok(None) };
     let mut times = segment.time_index.ascending()?;
@@ -106,7 +114,7 @@ fn from_indexes(
     let indexed = times[..times_kept].last().map_or(Timestamp::NONE, |time| time.timestamp);
     // The batch of this entry is read again, and gets no second entry.
     let indexer = Indexer::new(segment.base_offset, opening.config.index_interval_bytes).resume(0, largest, indexed);
-    Ok(Some(VerifyFrom {
+    Ok(Some(VerificationStart {
         position: entry.position,
         offset: batch.header.base_offset,
         indexer,

@@ -33,11 +33,11 @@ const SAMPLES_MAX: usize = 128;
 /// The offsets at which a log ended at certain times, ascending in both time and offset. A record below such an offset was
 /// written at that time or before.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AppendTimes(Vec<Sample>);
+pub(crate) struct AppendTimes(Vec<AppendTimeSample>);
 
 /// One line of the file `append-times`: the log ended at the offset `end` at the time `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Sample {
+struct AppendTimeSample {
     at: Timestamp,
     end: Offset,
 }
@@ -47,7 +47,7 @@ impl AppendTimes {
     pub(crate) fn load(disk: &Disk, dir: &Path) -> io::Result<AppendTimes> {
         let bytes = files::read_if_there(disk, &dir.join(files::APPEND_TIMES))?;
         let text = bytes.as_deref().and_then(checkpoint::without_checksum);
-        let samples = text.and_then(|text| checkpoint::decode(text, Sample::parse));
+        let samples = text.and_then(|text| checkpoint::decode(text, AppendTimeSample::parse));
         Ok(samples.map(AppendTimes).filter(AppendTimes::is_ascending).unwrap_or_default())
     }
 
@@ -96,7 +96,7 @@ impl AppendTimes {
         // A record after a sample isn't older than the sample, even if the clock was set back.
         match self.0.last_mut() {
             Some(newest) if newest.at >= now => newest.end = log.end,
-            _ => self.0.push(Sample { at: now, end: log.end }),
+            _ => self.0.push(AppendTimeSample { at: now, end: log.end }),
         }
         self.thin_out();
         true
@@ -151,10 +151,10 @@ impl AppendTimes {
     }
 }
 
-impl Sample {
-    fn parse(line: &str) -> Option<Sample> {
+impl AppendTimeSample {
+    fn parse(line: &str) -> Option<AppendTimeSample> {
         let (at, end) = line.split_once(' ')?;
-        Some(Sample { at: Timestamp(checkpoint::number(at)?), end: Offset(checkpoint::number(end)?) })
+        Some(AppendTimeSample { at: Timestamp(checkpoint::number(at)?), end: Offset(checkpoint::number(end)?) })
     }
 }
 

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use record::{Batch, BatchHeader, Offset, ProducerEpoch, Timestamp, TransactionMarker, TransactionResult};
 
 use super::error::RepairError;
-use crate::compaction::segment_writer::Output;
+use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::leader_epochs::LeaderEpochs;
 use crate::transactions::AbortedTransaction;
 
@@ -32,7 +32,11 @@ impl<'a> AbortMarkers<'a> {
     }
 
     /// Writes the missing markers below `offset`.
-    pub(super) fn write_below(&mut self, offset: Offset, output: &mut Output<'_>) -> Result<(), RepairError> {
+    pub(super) fn write_below(
+        &mut self,
+        offset: Offset,
+        output: &mut CleanedSegmentWriter<'_>,
+    ) -> Result<(), RepairError> {
         while let Some(transaction) = self.expected.pop_front_if(|next| next.last_offset < offset) {
             output.replace(&self.marker(&transaction))?;
         }

@@ -2,24 +2,24 @@
 
 use std::io;
 
-use crate::compaction::Pace;
+use crate::compaction::IoThrottle;
 use crate::files::io_errors::is_unreadable;
 use crate::files::read_at::ReadAt;
 
 /// A function that fills a buffer from a position of a file.
-type Read<'a> = &'a dyn Fn(&mut [u8], u64) -> io::Result<()>;
+type ReadFn<'a> = &'a dyn Fn(&mut [u8], u64) -> io::Result<()>;
 
 /// The bytes of a file. Those that can't be read count as zeros, which belong to no valid batch.
-pub(super) struct ReadableBytes<'a> {
-    pub(super) read: Read<'a>,
+pub(super) struct BadSectorReader<'a> {
+    pub(super) read: ReadFn<'a>,
     /// The function that makes the reads wait for their budget.
-    pub(super) pace: Pace<'a>,
+    pub(super) pace: IoThrottle<'a>,
 }
 
 /// The smallest number of bytes that are read at a time to find the ones that can't be read.
 const PAGE: u64 = 4096;
 
-impl ReadAt for ReadableBytes<'_> {
+impl ReadAt for BadSectorReader<'_> {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         (self.pace)(buffer.len() as u64)?;
         match (self.read)(buffer, position) {
@@ -29,7 +29,7 @@ impl ReadAt for ReadableBytes<'_> {
     }
 }
 
-impl ReadableBytes<'_> {
+impl BadSectorReader<'_> {
     fn read_pages(&self, mut rest: &mut [u8], mut position: u64) -> io::Result<()> {
         while !rest.is_empty() {
             // A disk may try for seconds to read one page. The pace function can end the reads in between.

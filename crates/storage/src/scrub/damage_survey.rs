@@ -6,8 +6,8 @@ use std::ops::Range;
 use host::DirectFile;
 use record::Offset;
 
-use super::bad_sectors::ReadableBytes;
-use crate::compaction::Pace;
+use super::bad_sectors::BadSectorReader;
+use crate::compaction::IoThrottle;
 use crate::files::read_at::ReadAt;
 use crate::recovery::find_batches;
 use crate::segment::Segment;
@@ -23,37 +23,37 @@ pub struct LostRecords {
 
 /// The damaged parts of a segment, in ascending order.
 #[derive(Debug)]
-pub(super) struct Survey {
+pub(super) struct DamageSurvey {
     /// The records that the disk has lost.
     pub(super) on_disk: Vec<LostRecords>,
     /// The records among them that the page cache doesn't have either.
     pub(super) lost: Vec<LostRecords>,
 }
 
-impl Survey {
+impl DamageSurvey {
     /// Reads all of a sealed segment, whose next one begins at the offset `end`. `file` is its file of batches.
     pub(super) fn of(
         segment: &Segment,
         end: Offset,
         file: &DirectFile,
         may_have_gaps: bool,
-        pace: Pace<'_>,
-    ) -> io::Result<Survey> {
+        pace: IoThrottle<'_>,
+    ) -> io::Result<DamageSurvey> {
         let size = segment.sealed_size().unwrap_or_default();
         let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
-        let from_disk = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+        let from_disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
         // The disk is read first, because the page cache may hide that the disk has lost something.
         let on_disk = lost_in(segment, &whole, may_have_gaps, &from_disk)?;
         let mut lost = Vec::new();
         // Only what the page cache lacks, too, must come from another replica.
         if !on_disk.is_empty() {
             let file = segment.log()?;
-            let cached = ReadableBytes { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
+            let cached = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
             for part in &on_disk {
                 lost.extend(lost_in(segment, part, may_have_gaps, &cached)?);
             }
         }
-        Ok(Survey { on_disk, lost })
+        Ok(DamageSurvey { on_disk, lost })
     }
 }
 

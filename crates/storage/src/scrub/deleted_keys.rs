@@ -17,21 +17,21 @@ use siphasher::sip128::SipHasher24;
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
 use super::repair_options::RepairRun;
-use super::replica_reader::{KeyedRecord, ReplicaSource};
+use super::replica_reader::{KeyedRecord, ReplicaBatchReader};
 use crate::compaction::segment_reader::RECORD_LIMITS;
 
-/// The number of bytes of memory that one key takes at most in a [`LastValues`].
+/// The number of bytes of memory that one key takes at most in a [`LastOffsetsByKey`].
 const KEY_BYTES: usize = 64;
 
 /// The offset of the last value of some keys. Keys are known by their hashes, as in a compaction.
-pub(super) struct LastValues {
+pub(super) struct LastOffsetsByKey {
     offsets: BTreeMap<u128, Offset>,
     hasher: SipHasher24,
 }
 
 /// The committed records with keys that the other replica has in place of the lost ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Replacements {
+pub(super) struct ReplacementCounts {
     /// The number of lost offsets for which the other replica has no such record.
     pub(super) missing: u64,
     /// The number of tombstones among the records.
@@ -39,7 +39,7 @@ pub(super) struct Replacements {
 }
 
 /// The search for the deleted keys of one damaged segment.
-pub(super) struct Search<'a> {
+pub(super) struct DeletedKeySearch<'a> {
     pub(super) run: &'a RepairRun<'a>,
     pub(super) intact: IntactRecords<'a>,
     /// The offsets of the segment's lost records, in ascending order.
@@ -48,14 +48,14 @@ pub(super) struct Search<'a> {
 
 /// The offsets of the other replica's committed records, for questions in ascending order.
 struct ReplicaOffsets<'a> {
-    source: ReplicaSource<'a>,
+    source: ReplicaBatchReader<'a>,
     read: VecDeque<Offset>,
 }
 
-impl LastValues {
+impl LastOffsetsByKey {
     /// Returns an empty set of keys. `secret` must be random.
-    pub(super) fn new(secret: &[u8; 16]) -> LastValues {
-        LastValues { offsets: BTreeMap::new(), hasher: SipHasher24::new_with_key(secret) }
+    pub(super) fn new(secret: &[u8; 16]) -> LastOffsetsByKey {
+        LastOffsetsByKey { offsets: BTreeMap::new(), hasher: SipHasher24::new_with_key(secret) }
     }
 
     /// Returns the number of keys.
@@ -74,7 +74,7 @@ impl LastValues {
         if self.offsets.is_empty() || batch.header().attributes.is_control() {
             return Ok(None);
         }
-        let records = StoredRecords::open(batch, &RECORD_LIMITS, scratch)?;
+        let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
         let last = |key: Option<&[u8]>| self.offsets.get(&self.hash(key?));
         let keeps = records.iter().map(|record| record.map(|one| last(one.key).is_none_or(|last| one.offset > *last)));
         let keeps = keeps.collect::<Result<Vec<bool>, _>>()?;
@@ -102,13 +102,13 @@ impl LastValues {
     }
 }
 
-impl Replacements {
+impl ReplacementCounts {
     /// Counts the records that the other replica has at the offsets `lost`.
-    pub(super) fn count(run: &RepairRun<'_>, lost: &[Range<Offset>]) -> Result<Replacements, RepairError> {
-        let mut counted = Replacements::default();
+    pub(super) fn count(run: &RepairRun<'_>, lost: &[Range<Offset>]) -> Result<ReplacementCounts, RepairError> {
+        let mut counted = ReplacementCounts::default();
         for offsets in lost {
             counted.missing += u64::try_from(offsets.end - offsets.start).unwrap_or_default();
-            ReplicaSource::new(run.replica, offsets.clone()).visit_keys(|record| {
+            ReplicaBatchReader::new(run.replica, offsets.clone()).visit_keys(|record| {
                 counted.missing = counted.missing.saturating_sub(u64::from(offsets.contains(&record.offset)));
                 counted.tombstones += u64::from(record.is_tombstone);
                 Ok(())
@@ -118,10 +118,10 @@ impl Replacements {
     }
 }
 
-impl Search<'_> {
+impl DeletedKeySearch<'_> {
     /// Returns the last values of the deleted keys. Reads the log several times if the memory doesn't hold all keys that are in doubt.
-    pub(super) fn run(&self) -> Result<LastValues, RepairError> {
-        let mut deleted = LastValues::new(&self.run.secret);
+    pub(super) fn run(&self) -> Result<LastOffsetsByKey, RepairError> {
+        let mut deleted = LastOffsetsByKey::new(&self.run.secret);
         // A tombstone deletes only values in front of it.
         let (mut from, end) = (self.intact.start(), self.lost.last().map_or(Offset(0), |last| last.start));
         while from < end {
@@ -139,10 +139,10 @@ impl Search<'_> {
 
     /// Returns the values at `offsets` that are the last ones of their keys there, and that the other replica lacks. Ends when there are
     /// `room` of them, and also returns the offset at which it has ended.
-    fn missing_values(&self, offsets: Range<Offset>, room: usize) -> Result<(LastValues, Offset), RepairError> {
-        let source = ReplicaSource::new(self.run.replica, offsets.clone());
+    fn missing_values(&self, offsets: Range<Offset>, room: usize) -> Result<(LastOffsetsByKey, Offset), RepairError> {
+        let source = ReplicaBatchReader::new(self.run.replica, offsets.clone());
         let mut others = ReplicaOffsets { source, read: VecDeque::new() };
-        let mut missing = LastValues::new(&self.run.secret);
+        let mut missing = LastOffsetsByKey::new(&self.run.secret);
         let end = self.intact.visit_keys(offsets, |record| {
             missing.supersede(record);
             if !record.is_tombstone && !others.has(record.offset)? {
@@ -154,12 +154,12 @@ impl Search<'_> {
     }
 
     /// Forgets the values whose keys have a later record: among the replacements of the lost ones, or in this log from the offset `from` on.
-    fn forget_superseded(&self, values: &mut LastValues, from: Offset) -> Result<(), RepairError> {
+    fn forget_superseded(&self, values: &mut LastOffsetsByKey, from: Offset) -> Result<(), RepairError> {
         if values.len() == 0 {
             return Ok(());
         }
         for offsets in self.lost {
-            ReplicaSource::new(self.run.replica, offsets.clone()).visit_keys(|record| {
+            ReplicaBatchReader::new(self.run.replica, offsets.clone()).visit_keys(|record| {
                 values.supersede(record);
                 Ok(())
             })?;

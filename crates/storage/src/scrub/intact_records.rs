@@ -10,7 +10,7 @@ use super::error::RepairError;
 use super::repair_options::RepairRun;
 use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
-use crate::compaction::segment_reader::SegmentSource;
+use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::files::open_files::ReadMode;
 use crate::reader::LogReader;
 use crate::segment::Segment;
@@ -48,7 +48,8 @@ impl<'a> IntactRecords<'a> {
         let (mut end, mut scratch) = (offsets.end, Vec::new());
         for segment in list.from(offsets.start) {
             for positions in intact_parts(segment, segment.bytes_before(log_end)) {
-                let mut source = SegmentSource::part(segment, positions, self.run.memory.buffer_bytes, self.run.pace)?;
+                let mut source =
+                    SegmentBatchReader::part(segment, positions, self.run.memory.buffer_bytes, self.run.pace)?;
                 while let Some(batch) = source.next()? {
                     if batch.header().base_offset >= end {
                         return Ok(end);

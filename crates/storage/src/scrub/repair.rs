@@ -8,32 +8,32 @@ use record::Offset;
 
 use super::abort_markers::AbortMarkers;
 use super::damage_survey::LostRecords;
-use super::deleted_keys::{LastValues, Replacements, Search};
+use super::deleted_keys::{DeletedKeySearch, LastOffsetsByKey, ReplacementCounts};
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
 use super::repair_options::RepairRun;
 use super::replica_reader::unreadable;
-use super::restore_records::Restore;
-use crate::compaction::segment_reader::SegmentSource;
+use super::restore_records::RecordRestorer;
+use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
-use crate::compaction::segment_writer::{self, Output};
+use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
 use crate::config::LogConfig;
 use crate::files::offset_gaps;
 use crate::files::open_files::ReadMode;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
-use crate::producers::LastBatches;
+use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
 use crate::segment::{ClosedSegment, Segment};
 use crate::transactions::AbortedTransaction;
 
 /// One attempt to repair a segment.
-pub(super) struct Repair<'a> {
+pub(super) struct SegmentRepair<'a> {
     pub(super) reader: &'a LogReader,
     pub(super) dir: &'a LogDir,
     pub(super) config: &'a LogConfig,
-    pub(super) last_batches: &'a LastBatches,
+    pub(super) last_batches: &'a LastProducerBatches,
     pub(super) epochs: &'a LeaderEpochs,
     pub(super) run: &'a RepairRun<'a>,
     /// The damaged segment.
@@ -48,18 +48,19 @@ pub(super) struct Repair<'a> {
     pub(super) truncations: u64,
 }
 
-impl Repair<'_> {
+impl SegmentRepair<'_> {
     /// Repairs the segment, and returns the path at which the damaged file is kept.
     pub(super) fn run(&self) -> Result<PathBuf, RepairError> {
         let uncompacted = self.uncompacted_losses();
-        let before = Replacements::count(self.run, &uncompacted)?;
+        let before = ReplacementCounts::count(self.run, &uncompacted)?;
         let deleted = self.deleted_keys(&uncompacted, before)?;
         // The oldest values go first, so that a crash leaves no key with an older value than it had.
         self.remove_from_older_segments(&deleted)?;
         let kept = self.replace(self.segment, |output| {
             self.restore(&deleted, output)?;
             // The search for deleted keys has relied on these tombstones.
-            if before.tombstones > 0 && Replacements::count(self.run, &uncompacted)?.tombstones < before.tombstones {
+            if before.tombstones > 0 && ReplacementCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
+            {
                 return Err(RepairError::Replica("it has removed tombstones during the repair".to_owned()));
             }
             Ok(())
@@ -75,11 +76,12 @@ impl Repair<'_> {
     }
 
     /// Returns the last values of the keys that the records at the offsets `lost` deleted, if the other replica no longer tells that.
-    fn deleted_keys(&self, lost: &[Range<Offset>], found: Replacements) -> Result<LastValues, RepairError> {
+    fn deleted_keys(&self, lost: &[Range<Offset>], found: ReplacementCounts) -> Result<LastOffsetsByKey, RepairError> {
         if found.missing == 0 {
-            return Ok(LastValues::new(&self.run.secret));
+            return Ok(LastOffsetsByKey::new(&self.run.secret));
         }
-        let deleted = Search { run: self.run, intact: IntactRecords::of(self.reader, self.run)?, lost }.run()?;
+        let deleted =
+            DeletedKeySearch { run: self.run, intact: IntactRecords::of(self.reader, self.run)?, lost }.run()?;
         // Each lost record deleted one key at most. More keys may have their later records in the damage of other segments.
         if deleted.len() as u64 > found.missing && self.reader.damaged_segments() <= 1 {
             return Err(RepairError::Replica("it lacks older records that no compaction has removed".to_owned()));
@@ -88,7 +90,7 @@ impl Repair<'_> {
     }
 
     /// Writes those segments in front of the damaged one anew that have records of deleted keys.
-    fn remove_from_older_segments(&self, deleted: &LastValues) -> Result<(), RepairError> {
+    fn remove_from_older_segments(&self, deleted: &LastOffsetsByKey) -> Result<(), RepairError> {
         let Some(end) = deleted.end() else { return Ok(()) };
         // Durable before a segment loses records. Otherwise recovery would take the gaps for lost writes.
         self.dir.watch(offset_gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
@@ -96,7 +98,11 @@ impl Repair<'_> {
         let segments = list.from(self.reader.log_start_offset());
         for segment in segments.iter().take_while(|segment| segment.base_offset < end) {
             let kept = self.replace(segment, |output| {
-                copy(SegmentSource::open(segment, 0, self.run.memory.buffer_bytes, self.run.pace)?, deleted, output)
+                copy(
+                    SegmentBatchReader::open(segment, 0, self.run.memory.buffer_bytes, self.run.pace)?,
+                    deleted,
+                    output,
+                )
             })?;
             if let Some(kept) = kept {
                 let (log, kept) = (self.reader.log_name(), kept.display());
@@ -107,11 +113,11 @@ impl Repair<'_> {
     }
 
     /// Writes the intact batches of the damaged segment, and those of the other replica in place of the lost ones.
-    fn restore(&self, deleted: &LastValues, output: &mut Output<'_>) -> Result<(), RepairError> {
-        let Repair { run, segment, .. } = *self;
+    fn restore(&self, deleted: &LastOffsetsByKey, output: &mut CleanedSegmentWriter<'_>) -> Result<(), RepairError> {
+        let SegmentRepair { run, segment, .. } = *self;
         // The disk may have lost a part of the segment that the page cache still has, so all batches are written.
         output.differ()?;
-        let mut restore = Restore {
+        let mut restore = RecordRestorer {
             run,
             last_batches: self.last_batches,
             log_start_offset: self.reader.log_start_offset(),
@@ -119,7 +125,7 @@ impl Repair<'_> {
             markers: AbortMarkers::new(self.aborted(), self.epochs, run.now),
             has_gaps: false,
         };
-        let intact = |positions| SegmentSource::part(segment, positions, run.memory.buffer_bytes, run.pace);
+        let intact = |positions| SegmentBatchReader::part(segment, positions, run.memory.buffer_bytes, run.pace);
         let mut position = 0;
         for records in self.lost {
             copy(intact(position..records.positions.start)?, deleted, output)?;
@@ -156,10 +162,11 @@ impl Repair<'_> {
     fn replace(
         &self,
         segment: &Arc<Segment>,
-        write: impl FnOnce(&mut Output<'_>) -> Result<(), RepairError>,
+        write: impl FnOnce(&mut CleanedSegmentWriter<'_>) -> Result<(), RepairError>,
     ) -> Result<Option<PathBuf>, RepairError> {
         let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
-        let mut output = Output::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
+        let mut output =
+            CleanedSegmentWriter::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
         let replaced = write(&mut output)
             .and_then(|()| output.finish(None)?.map(|written| self.swap(segment, &written)).transpose());
         replaced.inspect_err(|_| segment_writer::discard(self.dir, shared, segment))
@@ -176,7 +183,11 @@ impl Repair<'_> {
 }
 
 /// Copies intact batches without the records of deleted keys.
-fn copy(mut source: SegmentSource<'_>, deleted: &LastValues, output: &mut Output<'_>) -> Result<(), RepairError> {
+fn copy(
+    mut source: SegmentBatchReader<'_>,
+    deleted: &LastOffsetsByKey,
+    output: &mut CleanedSegmentWriter<'_>,
+) -> Result<(), RepairError> {
     let mut scratch = Vec::new();
     while let Some(batch) = source.next()? {
         match deleted.remove_from(&batch, &mut scratch).map_err(unreadable)? {

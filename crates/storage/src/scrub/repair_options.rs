@@ -4,7 +4,7 @@ use std::io;
 
 use record::{Offset, Timestamp};
 
-use crate::compaction::{CompactionMemory, Pace};
+use crate::compaction::{CompactionMemory, IoThrottle};
 use crate::transactions::AbortedTransaction;
 
 /// The circumstances of one repair.
@@ -25,7 +25,7 @@ pub struct RepairRun<'a> {
     /// Random bytes, so that nobody can choose keys that count as the same one.
     pub secret: [u8; 16],
     /// The function that makes the repair wait for its budget of I/O, or ends it.
-    pub pace: Pace<'a>,
+    pub pace: IoThrottle<'a>,
 }
 
 /// Records that another replica has sent.

@@ -8,10 +8,10 @@ use record::{Batch, FinishedBatches, Offset, RecordError, StoredRecords, batches
 use super::error::RepairError;
 use super::repair_options::{ReadReplica, ReplicaRecords};
 use crate::compaction::segment_reader::RECORD_LIMITS;
-use crate::compaction::transactions::SeenTransactions;
+use crate::compaction::transactions::TransactionTracker;
 
 /// The batches that another replica has at a range of offsets, a few at a time.
-pub(super) struct ReplicaSource<'a> {
+pub(super) struct ReplicaBatchReader<'a> {
     replica: ReadReplica<'a>,
     /// The offsets that are not read yet.
     rest: Range<Offset>,
@@ -28,10 +28,10 @@ pub(super) struct KeyedRecord<'a> {
     pub(super) is_tombstone: bool,
 }
 
-impl<'a> ReplicaSource<'a> {
+impl<'a> ReplicaBatchReader<'a> {
     /// Begins with the batch that has the first of `offsets`.
-    pub(super) fn new(replica: ReadReplica<'a>, offsets: Range<Offset>) -> ReplicaSource<'a> {
-        ReplicaSource { replica, rest: offsets }
+    pub(super) fn new(replica: ReadReplica<'a>, offsets: Range<Offset>) -> ReplicaBatchReader<'a> {
+        ReplicaBatchReader { replica, rest: offsets }
     }
 
     /// Returns the next batches that begin within the range, or `None` if no batch is left.
@@ -82,8 +82,8 @@ impl CheckedBatches {
     }
 
     /// Returns the state of transactions before the first batch.
-    pub(super) fn transactions(&self) -> SeenTransactions {
-        SeenTransactions::new(self.0.aborted.clone())
+    pub(super) fn transactions(&self) -> TransactionTracker {
+        TransactionTracker::new(self.0.aborted.clone())
     }
 
     /// Calls `visit` with each committed record that has a key.
@@ -109,7 +109,7 @@ pub(super) fn visit_keys(
     scratch: &mut Vec<u8>,
     mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
 ) -> Result<(), RepairError> {
-    for record in StoredRecords::open(batch, &RECORD_LIMITS, scratch).map_err(unreadable)?.iter() {
+    for record in StoredRecords::decompress(batch, &RECORD_LIMITS, scratch).map_err(unreadable)?.iter() {
         let record = record.map_err(unreadable)?;
         if let Some(key) = record.key {
             visit(KeyedRecord { offset: record.offset, key, is_tombstone: record.value.is_none() })?;

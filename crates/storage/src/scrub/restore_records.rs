@@ -14,17 +14,17 @@ use record::{Batch, Offset};
 use super::abort_markers::AbortMarkers;
 use super::error::RepairError;
 use super::repair_options::RepairRun;
-use super::replica_reader::{KeyedRecord, ReplicaSource, unreadable};
+use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
 use crate::compaction::key_map::{KeyMap, KeyMapLimits};
-use crate::compaction::record_filter::{Filter, MappedKeys, Verdict};
-use crate::compaction::segment_writer::Output;
-use crate::compaction::transactions::SeenTransactions;
-use crate::producers::LastBatches;
+use crate::compaction::record_filter::{BatchDecision, MappedKeys, RecordFilter};
+use crate::compaction::segment_writer::CleanedSegmentWriter;
+use crate::compaction::transactions::TransactionTracker;
+use crate::producers::LastProducerBatches;
 
 /// Writes lost records to the repaired segment.
-pub(super) struct Restore<'a> {
+pub(super) struct RecordRestorer<'a> {
     pub(super) run: &'a RepairRun<'a>,
-    pub(super) last_batches: &'a LastBatches,
+    pub(super) last_batches: &'a LastProducerBatches,
     pub(super) log_start_offset: Offset,
     /// The offset up to which this log is compacted.
     pub(super) compacted_to: Offset,
@@ -34,15 +34,19 @@ pub(super) struct Restore<'a> {
     pub(super) has_gaps: bool,
 }
 
-impl Restore<'_> {
+impl RecordRestorer<'_> {
     /// Adds the records of the other replica at the offsets `lost`. Deleted records are left out.
-    pub(super) fn write(&mut self, lost: &Range<Offset>, output: &mut Output<'_>) -> Result<(), RepairError> {
+    pub(super) fn write(
+        &mut self,
+        lost: &Range<Offset>,
+        output: &mut CleanedSegmentWriter<'_>,
+    ) -> Result<(), RepairError> {
         let wanted = lost.start.max(self.log_start_offset)..lost.end;
         let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let (run, last_batches) = (self.run, self.last_batches);
         let mut filter = mapped.as_ref().map(|mapped| filter(run, last_batches, mapped));
         let (mut written_to, mut scratch) = (wanted.start, Vec::new());
-        let mut source = ReplicaSource::new(run.replica, wanted.clone());
+        let mut source = ReplicaBatchReader::new(run.replica, wanted.clone());
         self.markers.skip_to(wanted.start);
         while let Some(batches) = source.next()? {
             if let Some(filter) = &mut filter {
@@ -58,16 +62,16 @@ impl Restore<'_> {
                     )));
                 }
                 let verdict =
-                    filter.as_mut().map_or(Ok(Verdict::Keep), |filter| judge(filter, &batch, &mut scratch))?;
+                    filter.as_mut().map_or(Ok(BatchDecision::Keep), |filter| judge(filter, &batch, &mut scratch))?;
                 self.markers.write_below(header.base_offset, output)?;
                 if self.markers.is_emptied(&batch) {
                     continue;
                 }
                 self.markers.skip_to(header.next_offset());
                 match verdict {
-                    Verdict::Keep => output.keep(&batch)?,
-                    Verdict::Replace(bytes) => output.replace(&bytes)?,
-                    Verdict::Drop => continue,
+                    BatchDecision::Keep => output.keep(&batch)?,
+                    BatchDecision::Replace(bytes) => output.replace(&bytes)?,
+                    BatchDecision::Drop => continue,
                 }
                 self.has_gaps |= header.base_offset > written_to;
                 written_to = header.next_offset();
@@ -83,34 +87,40 @@ impl Restore<'_> {
         let limits = KeyMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
         let count = u64::try_from(lost.end - lost.start).unwrap_or_default();
         let mut keys = KeyMap::new(limits, count, &self.run.secret);
-        ReplicaSource::new(self.run.replica, lost.start..end).visit_keys(|KeyedRecord { offset, key, .. }| {
-            let key = keys.hash(key);
-            let counts = offset < end && (offset < lost.end || keys.get(key).is_some());
-            if counts && !keys.put(key, offset) { Err(RepairError::TooManyKeys) } else { Ok(()) }
-        })?;
+        ReplicaBatchReader::new(self.run.replica, lost.start..end).visit_keys(
+            |KeyedRecord { offset, key, .. }| {
+                let key = keys.hash(key);
+                let counts = offset < end && (offset < lost.end || keys.get(key).is_some());
+                if counts && !keys.put(key, offset) { Err(RepairError::TooManyKeys) } else { Ok(()) }
+            },
+        )?;
         Ok(MappedKeys { keys, end })
     }
 }
 
 /// Returns the rules for lost records in the compacted part of the log.
-fn filter<'m>(run: &RepairRun<'_>, last_batches: &'m LastBatches, mapped: &'m MappedKeys) -> Filter<'m> {
-    Filter {
+fn filter<'m>(run: &RepairRun<'_>, last_batches: &'m LastProducerBatches, mapped: &'m MappedKeys) -> RecordFilter<'m> {
+    RecordFilter {
         mapped,
         now: run.now,
         delete_retention_ms: run.delete_retention_ms,
         keeps_deletions: false,
         last_batches,
         end: Offset(i64::MAX),
-        transactions: SeenTransactions::default(),
+        transactions: TransactionTracker::default(),
     }
 }
 
 /// Decides on a batch in the compacted part of the log.
-fn judge(filter: &mut Filter<'_>, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Verdict, RepairError> {
+fn judge(
+    filter: &mut RecordFilter<'_>,
+    batch: &Batch<'_>,
+    scratch: &mut Vec<u8>,
+) -> Result<BatchDecision, RepairError> {
     if !batch.header().attributes.is_control() {
         return Ok(filter.judge(batch, scratch)?);
     }
     // The marker may end a transaction whose records are elsewhere in this log.
     let seen = filter.transactions.see_control(batch);
-    seen.map(|_| Verdict::Keep).map_err(unreadable)
+    seen.map(|_| BatchDecision::Keep).map_err(unreadable)
 }

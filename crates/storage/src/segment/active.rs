@@ -163,7 +163,7 @@ impl ActiveSegment {
     fn write_batches(&self, file: &Arc<File>, slices: &mut [IoSlice<'_>]) -> io::Result<()> {
         let position = u64::from(self.position);
         #[cfg(test)]
-        if crate::planted_bugs::is(crate::planted_bugs::Bug::AckBeforeWrite) {
+        if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::AckBeforeWrite) {
             return crate::planted_bugs::write_later(file, slices, position);
         }
         file.write_all_vectored_at(slices, position)

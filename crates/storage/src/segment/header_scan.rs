@@ -36,7 +36,7 @@ impl LocatedBatch {
 }
 
 /// An iterator over the batches of a segment from the start of one of them up to the position `end`.
-pub(crate) struct Scan<'a> {
+pub(crate) struct HeaderScan<'a> {
     segment: &'a Segment,
     position: u32,
     end: u32,
@@ -51,11 +51,11 @@ pub(crate) struct Scan<'a> {
 
 const BUFFER_LEN: usize = 4096;
 
-impl<'a> Scan<'a> {
-    pub(crate) fn new(segment: &'a Segment, from: u32, end: u32, mode: ReadMode) -> Scan<'a> {
+impl<'a> HeaderScan<'a> {
+    pub(crate) fn new(segment: &'a Segment, from: u32, end: u32, mode: ReadMode) -> HeaderScan<'a> {
         let min_offset = segment.base_offset;
         let buffer = [0; BUFFER_LEN];
-        Scan { segment, position: from, end, mode, min_offset, buffer, buffered_from: 0, buffered_len: 0 }
+        HeaderScan { segment, position: from, end, mode, min_offset, buffer, buffered_from: 0, buffered_len: 0 }
     }
 
     /// Returns the position in the segment at which the next batch begins.
@@ -64,8 +64,8 @@ impl<'a> Scan<'a> {
     }
 
     /// Restarts the scan at `position`, the start of a batch, and keeps the buffered bytes.
-    pub(crate) fn again_from(self, position: u32) -> Scan<'a> {
-        Scan { position, min_offset: self.segment.base_offset, ..self }
+    pub(crate) fn again_from(self, position: u32) -> HeaderScan<'a> {
+        HeaderScan { position, min_offset: self.segment.base_offset, ..self }
     }
 
     /// Returns the next batch of the segment, or `None` at the end of the scan.

@@ -44,10 +44,10 @@ pub(crate) struct TimeEntry {
 }
 
 /// Encoded index entries. Those of one append fit without an allocation.
-type Encoded = SmallVec<[u8; 64]>;
+type EncodedEntries = SmallVec<[u8; 64]>;
 
 /// An entry of an offset index or of a time index, which are stored and searched in the same way.
-pub(crate) trait Entry: Copy {
+pub(crate) trait IndexEntry: Copy {
     /// The size of an encoded index entry in bytes.
     const LEN: usize;
     /// The kind of index file that holds these entries.
@@ -55,12 +55,12 @@ pub(crate) trait Entry: Copy {
     /// Decodes an index entry from the first `LEN` bytes.
     fn decode(bytes: &[u8]) -> Self;
     /// Appends the encoded index entry to `out`.
-    fn encode(self, out: &mut Encoded);
+    fn encode(self, out: &mut EncodedEntries);
     /// Returns whether this entry may follow `before` in an index: both of its values must be larger.
     fn is_above(&self, before: &Self) -> bool;
 }
 
-impl Entry for OffsetEntry {
+impl IndexEntry for OffsetEntry {
     const LEN: usize = 8;
     const KIND: SegmentFileKind = SegmentFileKind::OffsetIndex;
 
@@ -68,7 +68,7 @@ impl Entry for OffsetEntry {
         OffsetEntry { relative_offset: u32_at(bytes, 0), position: u32_at(bytes, 4) }
     }
 
-    fn encode(self, out: &mut Encoded) {
+    fn encode(self, out: &mut EncodedEntries) {
         out.extend_from_slice(&self.relative_offset.to_be_bytes());
         out.extend_from_slice(&self.position.to_be_bytes());
     }
@@ -78,7 +78,7 @@ impl Entry for OffsetEntry {
     }
 }
 
-impl Entry for TimeEntry {
+impl IndexEntry for TimeEntry {
     const LEN: usize = 12;
     const KIND: SegmentFileKind = SegmentFileKind::TimeIndex;
 
@@ -87,7 +87,7 @@ impl Entry for TimeEntry {
         TimeEntry { timestamp: Timestamp(timestamp as i64), relative_offset: u32_at(bytes, 8) }
     }
 
-    fn encode(self, out: &mut Encoded) {
+    fn encode(self, out: &mut EncodedEntries) {
         out.extend_from_slice(&self.timestamp.0.to_be_bytes());
         out.extend_from_slice(&self.relative_offset.to_be_bytes());
     }
@@ -98,15 +98,15 @@ impl Entry for TimeEntry {
 }
 
 /// Returns the content of an index file with these entries.
-pub(crate) fn encode<E: Entry>(entries: &[E]) -> Vec<u8> {
-    let mut bytes = Encoded::with_capacity(entries.len() * E::LEN);
+pub(crate) fn encode<E: IndexEntry>(entries: &[E]) -> Vec<u8> {
+    let mut bytes = EncodedEntries::with_capacity(entries.len() * E::LEN);
     entries.iter().for_each(|entry| entry.encode(&mut bytes));
     bytes.into_vec()
 }
 
 /// An index file of a segment. One thread appends while any thread searches the entries that were there before.
 #[derive(Debug)]
-pub(crate) struct Index<E> {
+pub(crate) struct SparseIndex<E> {
     file: LazyFile,
     /// The number of entries in the index file.
     count: AtomicU32,
@@ -115,10 +115,10 @@ pub(crate) struct Index<E> {
     entry: std::marker::PhantomData<fn() -> E>,
 }
 
-impl<E: Entry> Index<E> {
+impl<E: IndexEntry> SparseIndex<E> {
     /// Opens the index of a segment, and creates its file if it is missing. Ignores bytes after the last whole entry; the next
     /// append overwrites them.
-    pub(crate) fn open(log: &Arc<LogFiles>, base_offset: Offset) -> io::Result<Index<E>> {
+    pub(crate) fn open(log: &Arc<LogFiles>, base_offset: Offset) -> io::Result<SparseIndex<E>> {
         let file = LazyFile::new(log, base_offset, E::KIND);
         let len = match file.len() {
             Err(error) if error.kind() == io::ErrorKind::NotFound => file.create()?.len()?,
@@ -126,13 +126,13 @@ impl<E: Entry> Index<E> {
         };
         let count = u32::try_from(len / E::LEN as u64).unwrap_or(u32::MAX);
         let has_partial_entry = !len.is_multiple_of(E::LEN as u64);
-        Ok(Index { file, count: AtomicU32::new(count), has_partial_entry, entry: std::marker::PhantomData })
+        Ok(SparseIndex { file, count: AtomicU32::new(count), has_partial_entry, entry: std::marker::PhantomData })
     }
 
     /// Returns the index of a segment that is known to have `count` entries, without looking at the file.
-    pub(crate) fn known(log: &Arc<LogFiles>, base_offset: Offset, count: u32) -> Index<E> {
+    pub(crate) fn known(log: &Arc<LogFiles>, base_offset: Offset, count: u32) -> SparseIndex<E> {
         let file = LazyFile::new(log, base_offset, E::KIND);
-        Index { file, count: AtomicU32::new(count), has_partial_entry: false, entry: std::marker::PhantomData }
+        SparseIndex { file, count: AtomicU32::new(count), has_partial_entry: false, entry: std::marker::PhantomData }
     }
 
     pub(crate) fn count(&self) -> u32 {
@@ -153,7 +153,7 @@ impl<E: Entry> Index<E> {
         }
         // Relaxed is enough, because only this thread stores the count.
         let count = self.count.load(Ordering::Relaxed);
-        let mut bytes = Encoded::with_capacity(entries.len() * E::LEN);
+        let mut bytes = EncodedEntries::with_capacity(entries.len() * E::LEN);
         entries.iter().for_each(|entry| entry.encode(&mut bytes));
         self.file.file()?.write_all_at(&bytes, u64::from(count) * E::LEN as u64)?;
         // After the write, so that no search reads an entry that isn't there yet.
@@ -257,7 +257,7 @@ impl<E: Entry> Index<E> {
         unless_missing(last_two())
     }
 
-    /// Returns the first entry for which `is_before` is `false`. See [`Index::last_two_where`].
+    /// Returns the first entry for which `is_before` is `false`. See [`SparseIndex::last_two_where`].
     pub(crate) fn first_where_not(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<E>> {
         let first = || {
             let next = self.locate_last(is_before)?.map_or(0, |(index, _)| index + 1);

@@ -6,21 +6,21 @@ use std::io;
 use record::{Offset, Timestamp};
 
 use super::Segment;
-use super::header_scan::{LocatedBatch, Scan};
+use super::header_scan::{HeaderScan, LocatedBatch};
 use super::index::{NeighbourEntries, OffsetEntry};
 use crate::files::open_files::ReadMode;
 use crate::read_error::ScanError;
 
 impl Segment {
     /// Returns an iterator over the segment's batches from `position`, which must be the start of a batch, to the position `end`.
-    pub(crate) fn scan(&self, position: u32, end: u32) -> Scan<'_> {
+    pub(crate) fn scan(&self, position: u32, end: u32) -> HeaderScan<'_> {
         self.scan_with(position, end, ReadMode::MayBlock)
     }
 
     /// Returns an iterator over the segment's batches from `position` to `end`, like [`Segment::scan`]. With
     /// [`ReadMode::CachedOnly`] it fails with `WouldBlock` instead of reading the disk.
-    pub(crate) fn scan_with(&self, position: u32, end: u32, mode: ReadMode) -> Scan<'_> {
-        Scan::new(self, position, end, mode)
+    pub(crate) fn scan_with(&self, position: u32, end: u32, mode: ReadMode) -> HeaderScan<'_> {
+        HeaderScan::new(self, position, end, mode)
     }
 
     /// Returns the segment's batch that holds `offset`, or the next one if none does. Considers only batches before the position
@@ -37,7 +37,7 @@ impl Segment {
 
     /// Returns an iterator over the segment's batches that begins near the batch of `offset`, at or before it, and ends at the
     /// position `end`. With [`ReadMode::CachedOnly`] the search fails with `WouldBlock` instead of reading the disk.
-    pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<Scan<'_>> {
+    pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<HeaderScan<'_>> {
         let relative = offset - self.base_offset;
         let NeighbourEntries { below, above } = self.offset_index.neighbours(relative, mode)?;
         // Each batch of at least `index.interval.bytes` has an entry. So if one entry ends right before `offset`, the next one
@@ -68,7 +68,7 @@ impl Segment {
 
     /// Returns the batch that `entry` of the offset index describes, if the segment has it. `scan` must begin at the entry's
     /// position.
-    fn batch_of(&self, entry: OffsetEntry, scan: &mut Scan) -> io::Result<Option<LocatedBatch>> {
+    fn batch_of(&self, entry: OffsetEntry, scan: &mut HeaderScan) -> io::Result<Option<LocatedBatch>> {
         let last_offset = self.base_offset + i64::from(entry.relative_offset);
         match scan.next() {
             Ok(batch) => Ok(batch.filter(|batch| !batch.after_damage && batch.header.last_offset() == last_offset)),

@@ -12,7 +12,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use host::{Disk, File, Open};
+use host::{Disk, File, OpenMode};
 use record::{Offset, crc32c};
 
 use crate::files;
@@ -22,16 +22,16 @@ const PIECE_LEN: u32 = 1 << 20;
 
 /// A directory that takes the batches which a truncation removes.
 #[derive(Clone, Debug)]
-pub(crate) struct Keep {
+pub(crate) struct RemovedBatchesDir {
     /// The directory, which exists durably.
     pub(crate) dir: PathBuf,
     /// The offset from which the directory has all records already. Segments that begin there or later are not kept.
     pub(crate) has_from: Offset,
 }
 
-impl Keep {
+impl RemovedBatchesDir {
     /// Returns the directory `quarantine/<log>` for the log in the directory `log`, and creates it durably.
-    pub(crate) fn quarantine(disk: &Disk, log: &Path) -> io::Result<Keep> {
+    pub(crate) fn quarantine(disk: &Disk, log: &Path) -> io::Result<RemovedBatchesDir> {
         let (Some(log_dir), Some(name)) = (log.parent(), log.file_name()) else {
             return Err(io::ErrorKind::InvalidInput.into());
         };
@@ -41,7 +41,7 @@ impl Keep {
         // Also if the directory was there: a process may have died between its creation and these syncs.
         disk.sync_dir(&quarantine)?;
         disk.sync_dir(log_dir)?;
-        Ok(Keep { dir, has_from: Offset(i64::MAX) })
+        Ok(RemovedBatchesDir { dir, has_from: Offset(i64::MAX) })
     }
 
     /// Moves `path`, a file with the batches from `first` on, here. Its new name is durable then, and the caller syncs
@@ -51,7 +51,7 @@ impl Keep {
             return Ok(false);
         }
         // The batches may be in the page cache only, and the caller promises that they are durable here.
-        disk.open(path, Open::ReadWrite)?.sync_data()?;
+        disk.open(path, OpenMode::ReadWrite)?.sync_data()?;
         disk.rename(path, &self.free_name(disk, first)?)?;
         // Before the caller syncs the old directory, so that a power failure leaves the file with at least one name.
         disk.sync_dir(&self.dir)?;
@@ -84,7 +84,7 @@ impl Keep {
             if !disk.exists(&path)? {
                 return self.write(disk, log, &range, &path);
             }
-            let there = disk.open(&path, Open::Read)?;
+            let there = disk.open(&path, OpenMode::Read)?;
             // A crash may have interrupted the same copy after its rename, and before the sync of the directory.
             if there.len()? == u64::from(len) && crc_of(&there, 0, len)? == crc_of(log, range.start, len)? {
                 return disk.sync_dir(&self.dir);
@@ -108,7 +108,7 @@ impl Keep {
     /// complete.
     fn write(&self, disk: &Disk, log: &File, range: &Range<u32>, path: &Path) -> io::Result<()> {
         let temporary = self.dir.join("copy.tmp");
-        let file = disk.open(&temporary, Open::Create)?;
+        let file = disk.open(&temporary, OpenMode::Create)?;
         file.set_len(0)?;
         let mut written = 0;
         let copied = for_each_piece(log, range.start, range.end - range.start, |piece| {

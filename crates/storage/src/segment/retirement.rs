@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use host::Disk;
 use record::Offset;
 
-use super::removed_batches::Keep;
+use super::removed_batches::RemovedBatchesDir;
 use crate::files;
 
 /// The extensions of a segment's files, in the order in which the files are renamed. The file of batches comes last: a crash in
@@ -25,7 +25,7 @@ const EXTENSIONS: [&str; 8] = [
 
 /// The segments that leave a log, at its start or at its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RetiredRange {
+pub(crate) enum RetiredSegmentRange {
     /// All files of a log with an offset below this one in their names. The oldest are renamed first.
     Below(Offset),
     /// All files of segments from this offset on. The newest are renamed first. Snapshots of the producers stay, because the log
@@ -37,7 +37,7 @@ pub(crate) enum RetiredRange {
 ///
 /// The new name of a segment is durable before the next segment is renamed, so that no crash takes a segment out of the middle of
 /// the log. The last new name is durable after a sync of `dir`.
-pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<Vec<PathBuf>> {
     retire_keeping(disk, dir, range, None)
 }
 
@@ -45,14 +45,14 @@ pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result
 pub(crate) fn retire_keeping(
     disk: &Disk,
     dir: &Path,
-    range: RetiredRange,
-    keep: Option<&Keep>,
+    range: RetiredSegmentRange,
+    keep: Option<&RemovedBatchesDir>,
 ) -> io::Result<Vec<PathBuf>> {
     let segments = files_on(disk, dir, range)?;
     // Segments leave from one end only, so that a crash at any point leaves a log without a hole.
     let in_order: Vec<_> = match range {
-        RetiredRange::Below(_) => segments.into_iter().collect(),
-        RetiredRange::From(_) => segments.into_iter().rev().collect(),
+        RetiredSegmentRange::Below(_) => segments.into_iter().collect(),
+        RetiredSegmentRange::From(_) => segments.into_iter().rev().collect(),
     };
     let mut retired = Vec::new();
     for (index, (offset, extensions)) in in_order.iter().enumerate() {
@@ -79,7 +79,7 @@ pub(crate) fn retired_before(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>
     Ok(renamed.map(|entry| dir.join(entry.name)).collect())
 }
 
-fn files_on(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result<BTreeMap<Offset, Vec<&'static str>>> {
+fn files_on(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<BTreeMap<Offset, Vec<&'static str>>> {
     let mut found: BTreeMap<Offset, Vec<&'static str>> = BTreeMap::new();
     for entry in disk.read_dir(dir)? {
         let parsed =
@@ -94,11 +94,13 @@ fn files_on(disk: &Disk, dir: &Path, range: RetiredRange) -> io::Result<BTreeMap
     Ok(found)
 }
 
-impl RetiredRange {
+impl RetiredSegmentRange {
     fn has(self, offset: Offset, extension: &str) -> bool {
         match self {
-            RetiredRange::Below(end) => offset < end,
-            RetiredRange::From(start) => offset >= start && extension != files::SNAPSHOT && extension != files::WINDOWS,
+            RetiredSegmentRange::Below(end) => offset < end,
+            RetiredSegmentRange::From(start) => {
+                offset >= start && extension != files::SNAPSHOT && extension != files::WINDOWS
+            }
         }
     }
 }

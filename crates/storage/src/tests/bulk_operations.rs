@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use host::sim::{Failure, Fault, OpKind, Subset};
+use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::Compression;
 
@@ -40,7 +40,7 @@ fn the_mark_of_a_clean_stop_implies_that_all_records_are_durable() {
     dir.mark_clean_shutdown().unwrap();
     let mut marked = 0;
     for crashed in sim.crash_points() {
-        for subset in [Subset::None, Subset::All, Subset::Random(3)] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(3)] {
             let cut = crashed.power_failure(subset);
             let dir = log_dir(&cut);
             if dir.begin_session().unwrap() != LastStop::Clean {
@@ -74,7 +74,7 @@ fn logs_whose_sync_fails_are_not_closed() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     let logs = written(&dir);
-    sim.inject(Fault::next(OpKind::SyncFilesystem, Failure::Io));
+    sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::Io));
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_err));
     assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
 }
@@ -91,12 +91,12 @@ fn a_power_failure_while_many_logs_are_deleted_leaves_each_under_one_of_its_name
     let deleted = dir.delete_logs(logs);
     assert!(deleted.iter().all(Result::is_ok));
     for crashed in sim.crash_points() {
-        for subset in [Subset::None, Subset::All, Subset::Random(5)] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(5)] {
             let cut = log_dir(&crashed.power_failure(subset));
             assert_eq!(cut.logs().unwrap().len() + cut.deleted_logs().unwrap().len(), LOGS);
         }
     }
-    let cut = sim.power_failure(Subset::None);
+    let cut = sim.power_failure(SurvivingChanges::None);
     assert_eq!((log_dir(&cut).logs().unwrap().len(), log_dir(&cut).deleted_logs().unwrap().len()), (0, LOGS));
     assert!(deleted.iter().flatten().all(|path| Disk::sim(cut.clone()).exists(path).unwrap()));
     assert!(!Disk::sim(cut).exists(Path::new("/data/t-0")).unwrap());
@@ -165,7 +165,7 @@ fn a_log_whose_files_changed_after_a_clean_stop_is_read() {
     let name = wanted()[0].name.clone();
     let segments = crate::files::offsets(dir.disk(), &dir.path().join(&name), "log").unwrap();
     let last = crate::files::path(&dir.path().join(&name), *segments.last().unwrap(), "log");
-    dir.disk().open(&last, host::Open::ReadWrite).unwrap().set_len(0).unwrap();
+    dir.disk().open(&last, host::OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
     let logs = opened(&dir);
     assert_eq!(logs[0].reader().end().offset, *segments.last().unwrap());
     assert_eq!(read_all(&logs[1].reader()).unwrap(), expected(&producers_batches(), 0));

@@ -11,8 +11,8 @@ use host::SimDisk;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record::{
-    Batch, BatchBuilder, BatchHeader, Compression, FinishedBatches, Limits, Offset, ProducerEpoch, ProducerId,
-    Timestamp,
+    Batch, BatchBuilder, BatchHeader, Compression, DecompressionLimits, FinishedBatches, Offset, ProducerEpoch,
+    ProducerId, Timestamp,
 };
 
 use super::support::*;
@@ -70,7 +70,7 @@ pub(crate) fn begin_segment(log: &mut Log) {
     append(log, &[batch(Compression::None, &[NOW.0 + age_ms], 0)]);
 }
 
-pub(crate) fn header(batch: &Expected) -> BatchHeader {
+pub(crate) fn header(batch: &ExpectedBatch) -> BatchHeader {
     *Batch::parse(&batch.bytes).unwrap().header()
 }
 
@@ -79,13 +79,13 @@ pub(crate) fn records(reader: &LogReader) -> Vec<Keyed> {
     read_all(reader).unwrap().iter().flat_map(records_of).collect()
 }
 
-pub(crate) fn records_of(batch: &Expected) -> Vec<Keyed> {
+pub(crate) fn records_of(batch: &ExpectedBatch) -> Vec<Keyed> {
     let (batch, mut scratch) = (Batch::parse(&batch.bytes).unwrap(), Vec::new());
     if batch.header().attributes.is_control() {
         return Vec::new();
     }
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-    let records = batch.records(&Limits::default(), &mut scratch).unwrap().map(|record| record.unwrap());
+    let records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap().map(|record| record.unwrap());
     records.filter_map(|record| Some((record.offset.0, text(record.key?), record.value.map(text)))).collect()
 }
 

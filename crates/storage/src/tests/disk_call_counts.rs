@@ -1,11 +1,11 @@
 //! Tests that starts, stops and first appends make few calls of the disk, because thousands of logs make each of them.
 
-use host::sim::{OpKind, Subset};
-use host::{Disk, Open, SimDisk};
+use host::sim::{OpKind, SurvivingChanges};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, LeaderEpoch, Offset};
 
 use super::support::*;
-use crate::{AppendOutcome, LastStop, Log, LogConfig, Outcomes};
+use crate::{AppendOutcome, AppendOutcomes, LastStop, Log, LogConfig};
 
 const CHANGES: [OpKind; 6] =
     [OpKind::Write, OpKind::SetLen, OpKind::Rename, OpKind::Remove, OpKind::Sync, OpKind::SyncDir];
@@ -22,7 +22,7 @@ fn one_batch() -> SimDisk {
 }
 
 fn in_epoch(log: &mut Log, batch: &[u8], epoch: i32) {
-    log.append(&[produced(batch)], LeaderEpoch(epoch), NOW, &mut Outcomes::new()).unwrap();
+    log.append(&[produced(batch)], LeaderEpoch(epoch), NOW, &mut AppendOutcomes::new()).unwrap();
 }
 
 fn ends_of_epochs(log: &Log) -> Vec<Option<(i32, i64)>> {
@@ -87,11 +87,11 @@ fn a_small_log_without_producers_is_closed_without_a_snapshot_and_opened_as_it_i
     let before = calls(&sim, &CHANGES);
     let mut log = Log::open(&dir, NAME, LogConfig::default(), LastStop::Clean).unwrap();
     assert_eq!(calls(&sim, &CHANGES), before, "it was closed");
-    assert_eq!(log.producers(), &crate::producers::Producers::default());
+    assert_eq!(log.producers(), &crate::producers::ProducerStates::default());
     append(&mut log, &[sequenced(7, 0, 0, 1)]);
     log.close().unwrap();
     assert_eq!(files(&sim, ".snapshot").len(), 1, "a producer is known");
-    let cut = sim.power_failure(Subset::None);
+    let cut = sim.power_failure(SurvivingChanges::None);
     let mut log = open(&cut, LogConfig::default(), LastStop::Clean);
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Duplicate { base_offset: Offset(2), timestamp: NOW }]);
@@ -139,7 +139,7 @@ fn epochs_missing_in_the_checkpoint_are_restored_from_the_batches() {
     let path = files(&sim, "leader-epoch-checkpoint").remove(0);
     for older in ["0\n1\n1 0\n", "0\n2\n1 0\n2 2\n", "", "0\n0\n"] {
         let copy = sim.fork_after_process_crash();
-        let file = Disk::sim(copy.clone()).open(&path, Open::ReadWrite).unwrap();
+        let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
         file.set_len(0).unwrap();
         file.write_all_at(older.as_bytes(), 0).unwrap();
         assert_eq!(ends_of_epochs(&open(&copy, small(), LastStop::PowerFailure)), wanted, "{older:?}");

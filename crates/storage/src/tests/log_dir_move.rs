@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::sim::{Failure, Fault, OpKind, Subset};
+use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::{Compression, Offset};
 
 use super::support::*;
-use crate::{FutureLog, LastStop, Leftover, LeftoverKind, Log, LogDir};
+use crate::{FutureLog, LastStop, LeftoverDir, LeftoverKind, Log, LogDir};
 
 fn other_dir(sim: &SimDisk) -> Arc<LogDir> {
     let disk = Disk::sim(sim.clone());
@@ -22,7 +22,7 @@ fn batches(from: i64) -> Vec<Vec<u8>> {
 }
 
 /// Returns a durable log of several segments with a producer. The log start offset lies in the middle of a segment.
-fn written(from: &Arc<LogDir>) -> (Log, Vec<Expected>) {
+fn written(from: &Arc<LogDir>) -> (Log, Vec<ExpectedBatch>) {
     let mut log = Log::create(from, NAME, TOPIC_ID, small()).unwrap();
     let mut all = vec![sequenced(9, 0, 0, 2)];
     all.extend(batches(0));
@@ -32,11 +32,11 @@ fn written(from: &Arc<LogDir>) -> (Log, Vec<Expected>) {
     (log, expected(&all, 0))
 }
 
-fn from_start(all: &[Expected], start: Offset) -> Vec<Expected> {
+fn from_start(all: &[ExpectedBatch], start: Offset) -> Vec<ExpectedBatch> {
     all.iter().filter(|batch| batch.next > start.0).cloned().collect()
 }
 
-fn futures(dir: &LogDir) -> Vec<Leftover> {
+fn futures(dir: &LogDir) -> Vec<LeftoverDir> {
     let leftovers = dir.contents().unwrap().leftovers.into_iter();
     leftovers.filter(|leftover| leftover.kind == LeftoverKind::Future).collect()
 }
@@ -94,7 +94,7 @@ fn a_log_opened_while_a_directory_is_missing_is_marked_once() {
     assert!(!dir.was_moved_here(NAME).unwrap(), "no directory is missing");
     dir.claim_logs();
     let log = Log::open(&dir, NAME, small(), LastStop::Unknown).unwrap();
-    assert!(log_dir(&sim.power_failure(Subset::None)).was_moved_here(NAME).unwrap());
+    assert!(log_dir(&sim.power_failure(SurvivingChanges::None)).was_moved_here(NAME).unwrap());
     drop(log);
     let creations = sim.call_count(OpKind::SyncDir);
     drop(Log::open(&dir, NAME, small(), LastStop::Clean).unwrap());
@@ -107,7 +107,7 @@ fn a_log_that_cannot_be_marked_is_not_opened() {
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
     dir.claim_logs();
-    sim.inject(Fault::next(OpKind::SyncDir, Failure::Io));
+    sim.inject(Fault::next(OpKind::SyncDir, InjectedFailure::Io));
     assert!(Log::open(&dir, NAME, small(), LastStop::Clean).is_err() && dir.failed());
 }
 
@@ -138,7 +138,7 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
     assert!(future.replace_log(log, &small().into()).log.is_ok());
     let (mut old, mut both, mut new) = (0, 0, 0);
     for crashed in sim.crash_points() {
-        for subset in [Subset::None, Subset::All, Subset::Random(7)] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(7)] {
             let cut = crashed.power_failure(subset);
             let (from, to) = (log_dir(&cut), other_dir(&cut));
             let counts = match (from.has(NAME).unwrap(), to.has(NAME).unwrap()) {
@@ -180,7 +180,7 @@ fn a_failed_move_leaves_the_log_in_use_where_it_was() {
             let (log, mut all) = written(&from);
             let mut future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
             let calls = other.call_count(kind);
-            other.inject(Fault::next(kind, Failure::Io).after(after));
+            other.inject(Fault::next(kind, InjectedFailure::Io).after(after));
             if future.catch_up(&wanted).is_err() {
                 continue;
             }
@@ -220,11 +220,12 @@ fn the_durable_end_after_a_failed_move_survives_a_power_failure() {
     let (mut log, _) = written(&from);
     append(&mut log, &batches(50));
     let future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
-    other.inject(Fault::next(OpKind::Rename, Failure::Io));
+    other.inject(Fault::next(OpKind::Rename, InjectedFailure::Io));
     let replaced = future.replace_log(log, &small().into());
     assert!(replaced.error.is_some());
     let durable = replaced.log.unwrap().reader().durable_end().offset;
-    let log = Log::open(&log_dir(&sim.power_failure(Subset::None)), NAME, small(), LastStop::PowerFailure).unwrap();
+    let log =
+        Log::open(&log_dir(&sim.power_failure(SurvivingChanges::None)), NAME, small(), LastStop::PowerFailure).unwrap();
     assert_eq!(log.reader().end().offset, durable);
 }
 

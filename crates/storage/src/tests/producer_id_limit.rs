@@ -6,7 +6,7 @@ use host::SimDisk;
 use record::FinishedBatches;
 
 use super::support::*;
-use super::transactions::{enrol, transactional};
+use super::transactions::{transactional, verify_transaction};
 use crate::{AppendOutcome, Log, LogConfig, LogDir};
 
 /// Returns a log directory in which each log may remember 1,000 producer ids.
@@ -27,7 +27,7 @@ fn ids(log: &Log) -> Vec<i64> {
 fn producers_beyond_the_limit_are_forgotten_by_leaders_and_followers() {
     let dir = full_dir();
     let mut log = log_in(&dir);
-    enrol(&mut log, 0, 0);
+    verify_transaction(&mut log, 0, 0);
     append(&mut log, &[transactional(0, 0)]);
     append(&mut log, &(1..1_000).map(|id| sequenced(id, 0, 0, 1)).collect::<Vec<_>>());
     append(&mut log, &[sequenced(1, 0, 1, 1)]);

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use host::sim::{Failure, Fault, OpKind, Subset};
-use host::{Disk, Open, SimDisk};
+use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, Compression, Offset, Timestamp, Uuid};
 
 use super::support::*;
@@ -17,7 +17,7 @@ fn at(times: &[i64]) -> Vec<Vec<u8>> {
 /// A new log begins at offset 0. It once got the log start offset of a deleted log of its name, which hid its records.
 #[test]
 fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
-    for failure in [Failure::NoSpace, Failure::NoDescriptors] {
+    for failure in [InjectedFailure::NoSpace, InjectedFailure::NoDescriptors] {
         for nth in 0..6 {
             let sim = SimDisk::new();
             let dir = log_dir(&sim);
@@ -31,7 +31,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
                 dir.set_aside(NAME).unwrap();
             }
             // Uses up a planned failure that has not happened yet.
-            (0..10).for_each(|_| drop(dir.disk().open(Path::new("/nothing"), Open::Read)));
+            (0..10).for_each(|_| drop(dir.disk().open(Path::new("/nothing"), OpenMode::Read)));
             let mut log = Log::create(&dir, NAME, Uuid([9; 16]), small()).unwrap();
             append(&mut log, &at(&[1; 3]));
             log.flush().unwrap();
@@ -44,7 +44,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
 
 fn rot(sim: &SimDisk) {
     let path = files(sim, ".log")[0].clone();
-    Disk::sim(sim.clone()).open(&path, Open::ReadWrite).unwrap().write_all_at(&[0; 30], 0).unwrap();
+    Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap().write_all_at(&[0; 30], 0).unwrap();
 }
 
 /// Records behind a header that the disk has changed expire with their segment. Retention once stopped there forever.
@@ -103,7 +103,7 @@ fn a_power_failure_during_a_roll_leaves_no_damage() {
     // The journal of the filesystem has stored the names, but not the data.
     Disk::sim(sim.clone()).sync_dir(&Path::new("/data").join(NAME)).unwrap();
     drop(log);
-    let cut = sim.power_failure(Subset::None);
+    let cut = sim.power_failure(SurvivingChanges::None);
     for _ in 0..2 {
         let mut log = open(&cut, small(), LastStop::PowerFailure);
         assert!(log.damage().is_empty());
@@ -129,7 +129,7 @@ fn a_batch_inside_a_torn_record_is_no_batch_of_the_log() {
         append(&mut log, &at(&[1; 2]));
         append(&mut log, std::slice::from_ref(&outer));
         drop(log);
-        let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], Open::ReadWrite).unwrap();
+        let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
         let torn_at = file.len().unwrap() - 100;
         match zeros {
             true => file.write_all_at(&[0; 100], torn_at).unwrap(),
@@ -148,7 +148,7 @@ fn without_descriptors(files_max: usize, nth: u64, times: u64) -> Option<(SimDis
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &[sequenced(5, 0, 0, 20)]);
     let turn: Vec<_> = (0..6).map(|index| sequenced(5, 0, 20 + index * 10, 10)).collect();
-    sim.inject(Fault::next(OpKind::Open, Failure::NoDescriptors).after(nth).times(times));
+    sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).after(nth).times(times));
     let refused = try_append(&mut log, &turn).is_err();
     (refused && !dir.failed()).then_some((sim, log, turn))
 }
@@ -163,7 +163,9 @@ fn a_turn_without_descriptors_is_undone_and_can_be_repeated() {
         .flat_map(|max| (0..12).flat_map(move |nth| [1, 2, 100].map(|times| (max, nth, times))))
     {
         let Some((sim, mut log, turn)) = without_descriptors(files_max, nth, times) else { continue };
-        while Disk::sim(sim.clone()).open(Path::new("/nothing"), Open::Read).unwrap_err().raw_os_error() == Some(24) {}
+        while Disk::sim(sim.clone()).open(Path::new("/nothing"), OpenMode::Read).unwrap_err().raw_os_error() == Some(24)
+        {
+        }
         taken_back += 1;
         for bytes in &turn {
             let outcome = try_append(&mut log, std::slice::from_ref(bytes)).unwrap().remove(0);
@@ -192,7 +194,7 @@ fn a_last_offset_that_the_disk_changed_hides_no_other_batch() {
     append(&mut log, &batches);
     let wanted = expected(&batches, 0);
     let second = wanted[0].bytes.len() as u64;
-    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[0, 0, 0, 65], second + LAST_OFFSET_DELTA_AT).unwrap();
     let reader = log.reader();
     for (offset, batch) in (0..12).map(|offset| (offset, offset as usize / 2)).filter(|(_, batch)| *batch != 1) {
@@ -268,7 +270,7 @@ fn zeros_inside_a_sector_end_no_log() {
     // No checkpoint says that these are on disk.
     log.flush().unwrap();
     drop(log);
-    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[0; 70], 2 * batches[0].len() as u64).unwrap();
     let log = open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure);
     assert_eq!((log.damage().len(), log.reader().end().offset), (1, Offset(40)));

@@ -1,6 +1,6 @@
 //! Tests that a log has its records and producers again when it is opened after a stop, and what becomes of damaged bytes.
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, Uuid};
 
 use super::support::*;
@@ -46,7 +46,7 @@ fn a_start_after_a_clean_stop_reads_no_records() {
     // Only recovery finds a flipped byte in the records.
     let disk = Disk::sim(sim.clone());
     let last = disk.metadata_len(&log_file).unwrap() - 1;
-    disk.open(&log_file, Open::ReadWrite).unwrap().write_all_at(&[0xEE], last).unwrap();
+    disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], last).unwrap();
     let end = |stop| open(&sim.fork_after_process_crash(), small(), stop).reader().end().offset;
     assert_eq!((end(LastStop::Clean), end(LastStop::PowerFailure)), (Offset(24), Offset(22)));
 }
@@ -63,7 +63,7 @@ fn a_batch_torn_at_any_byte_is_removed_and_its_offsets_are_reused() {
     for torn in (len - last)..len {
         for garbage in [0, 100] {
             let copy = sim.fork_after_process_crash();
-            let file = Disk::sim(copy.clone()).open(&path, Open::ReadWrite).unwrap();
+            let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
             file.set_len(torn).unwrap();
             file.write_all_at(&vec![0xA5; garbage], torn).unwrap();
             let mut log = open(&copy, LogConfig::default(), LastStop::PowerFailure);
@@ -91,7 +91,7 @@ fn damage_with_batches_after_it_is_kept_and_reading_it_is_an_error() {
         }
         let copy = sim.fork_after_process_crash();
         let byte = wanted[victim].bytes[at] ^ 0x55;
-        let file = Disk::sim(copy.clone()).open(&path, Open::ReadWrite).unwrap();
+        let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
         file.write_all_at(&[byte], (position + at) as u64).unwrap();
         let log = open(&copy, LogConfig::default(), LastStop::PowerFailure);
         let len = wanted[victim].bytes.len() as u32;
@@ -119,7 +119,7 @@ fn a_sealed_segment_without_its_end_is_reported_as_damaged() {
     let path = files(&sim, ".log").remove(0);
     let disk = Disk::sim(sim.clone());
     let len = disk.metadata_len(&path).unwrap();
-    disk.open(&path, Open::ReadWrite).unwrap().set_len(len - 10).unwrap();
+    disk.open(&path, OpenMode::ReadWrite).unwrap().set_len(len - 10).unwrap();
     let log = open(&sim, small(), LastStop::PowerFailure);
     let [damage] = log.damage()[..] else { panic!("{:?}", log.damage()) };
     assert_eq!(damage.segment, Offset(0));
@@ -164,7 +164,7 @@ fn checkpoints_and_snapshots_may_be_garbage() {
         for stop in [LastStop::Clean, LastStop::PowerFailure] {
             let sim = written(stop);
             for path in files(&sim, name) {
-                let file = Disk::sim(sim.clone()).open(&path, Open::ReadWrite).unwrap();
+                let file = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap();
                 file.set_len(0).unwrap();
                 file.write_all_at(b"\0\xFFgarbage", 0).unwrap();
             }

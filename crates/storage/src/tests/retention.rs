@@ -3,7 +3,7 @@
 
 mod by_time;
 
-use host::sim::{Failure, Fault, OpKind, Subset};
+use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
 use host::{Disk, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -30,7 +30,7 @@ fn retained(log: &Log, config: &LogConfig, now: i64) -> Offset {
 
 /// Reads at every offset from 0 to the end. Offsets below `start` must be out of range, and the others return the batches in
 /// `wanted`.
-fn serves_exactly(log: &Log, wanted: &[Expected], start: i64) {
+fn serves_exactly(log: &Log, wanted: &[ExpectedBatch], start: i64) {
     let reader = log.reader();
     assert_eq!(reader.log_start_offset(), Offset(start));
     for from in 0..reader.end().offset.0 {
@@ -60,7 +60,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
         let retired = log.advance_start(Offset(to), NOW).unwrap();
         assert!(retired.iter().all(|path| path.to_str().unwrap().ends_with(".deleted")));
         serves_exactly(&log, &wanted, to);
-        let crashed = sim.power_failure(Subset::None);
+        let crashed = sim.power_failure(SurvivingChanges::None);
         assert!(
             open(&crashed, small(), LastStop::PowerFailure).reader().log_start_offset() >= Offset(to),
             "it is durable"
@@ -98,7 +98,7 @@ fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
                 sim
             }
             LastStop::ProcessCrash => sim.fork_after_process_crash(),
-            LastStop::PowerFailure | LastStop::Unknown => sim.power_failure(Subset::None),
+            LastStop::PowerFailure | LastStop::Unknown => sim.power_failure(SurvivingChanges::None),
         };
         let mut log = open(&crashed, small(), stop);
         assert_eq!((log.reader().log_start_offset(), log.reader().end().offset), (Offset(8), Offset(8)), "{stop:?}");
@@ -114,12 +114,12 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     let dir = log_dir(&sim);
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
-    sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(matches!(log.advance_start(Offset(11), NOW), Err(AppendError::StorageFull)));
     assert_eq!(log.reader().log_start_offset(), Offset(0));
     dir.write_checkpoints().unwrap();
     assert_eq!(
-        open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure).reader().log_start_offset(),
+        open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure).reader().log_start_offset(),
         Offset(0)
     );
     log.advance_start(Offset(11), NOW).unwrap();
@@ -131,7 +131,7 @@ fn the_first_epoch_begins_at_the_log_start_offset() {
     let sim = SimDisk::new();
     let mut log = create(&sim, small());
     for (bytes, epoch) in at(&[1; 12]).iter().zip([1, 1, 1, 3, 3, 3, 3, 3, 8, 8, 8, 8]) {
-        log.append(&[produced(bytes)], LeaderEpoch(epoch), NOW, &mut crate::Outcomes::new()).unwrap();
+        log.append(&[produced(bytes)], LeaderEpoch(epoch), NOW, &mut crate::AppendOutcomes::new()).unwrap();
     }
     let ends = |log: &Log| {
         (0..=9)
@@ -144,7 +144,10 @@ fn the_first_epoch_begins_at_the_log_start_offset() {
     let below = |epoch| Some((epoch, 8));
     let after = [below(0), below(1), below(2), three, three, three, three, three, eight, None];
     assert_eq!(ends(&log), after);
-    assert_eq!(ends(&open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure))[..3], after[..3]);
+    assert_eq!(
+        ends(&open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure))[..3],
+        after[..3]
+    );
 }
 
 #[test]

@@ -9,8 +9,8 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, Failure, Fault, OpKind, Subset};
-use host::{Disk, Open, SimDisk};
+use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, STAMP_LEN, Timestamp};
 
 use super::compaction::{MEMORY, RULES};
@@ -60,7 +60,7 @@ fn repair_all(log: &Log, from: &LogReader) -> Result<Vec<PathBuf>, RepairError> 
 }
 
 /// Returns a log on `sim` with several segments on disk, and its batches.
-fn filled(sim: &SimDisk) -> (Log, Vec<Expected>) {
+fn filled(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
     let mut log = create(sim, small());
     let one =
         |n: usize| batch([Compression::None, Compression::Lz4][n % 2], &vec![n as i64; 1 + n % 3], 20 + n * 7 % 90);
@@ -79,7 +79,7 @@ fn first_segment() -> PathBuf {
 
 /// Replaces bytes of the first segment's file of batches.
 fn overwrite(sim: &SimDisk, position: u64, change: impl Fn(u8) -> u8, len: usize) {
-    let file = Disk::sim(sim.clone()).open(&first_segment(), Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap();
     let mut bytes = vec![0; len];
     file.read_exact_at(&mut bytes, position).unwrap();
     bytes.iter_mut().for_each(|byte| *byte = change(*byte));
@@ -88,7 +88,7 @@ fn overwrite(sim: &SimDisk, position: u64, change: impl Fn(u8) -> u8, len: usize
 }
 
 /// Checks that exactly the records at `lost` can't be read, with the error of damaged records.
-fn assert_lost(reader: &LogReader, batches: &[Expected], lost: &Range<i64>) {
+fn assert_lost(reader: &LogReader, batches: &[ExpectedBatch], lost: &Range<i64>) {
     for wanted in batches {
         for offset in wanted.base..wanted.next {
             let read = read_batch(reader, Offset(offset));
@@ -159,7 +159,8 @@ fn large_damage_is_repaired_as_a_whole() {
     let healthy = SimDisk::new();
     let (good, batches) = filled(&healthy);
     let size = u64::from(good.reader().sealed_segments()[0].bytes);
-    let cut = |sim: &SimDisk, len| Disk::sim(sim.clone()).open(&first_segment(), Open::ReadWrite).unwrap().set_len(len);
+    let cut =
+        |sim: &SimDisk, len| Disk::sim(sim.clone()).open(&first_segment(), OpenMode::ReadWrite).unwrap().set_len(len);
     let damages: [&dyn Fn(&SimDisk); 5] = [
         &|sim| overwrite(sim, 0, |_| 0, size as usize),
         &|sim| overwrite(sim, 100, |_| 2, size as usize - 200),
@@ -186,7 +187,7 @@ fn a_segment_that_only_the_disk_has_lost_is_written_anew() {
     let (log, batches) = filled(&sim);
     // The first read finds out whether the file can be read past the page cache. Then the read of the whole segment fails, and that of
     // its only page.
-    sim.inject(Fault::next(OpKind::Read, Failure::Io).times(3));
+    sim.inject(Fault::next(OpKind::Read, InjectedFailure::Io).times(3));
     assert_eq!(check_all(&log), [(Offset(0), vec![])]);
     assert_lost(&log.reader(), &batches, &(0..0));
     let nobody = |_| panic!("no records are lost");
@@ -267,7 +268,7 @@ fn has_bytes(disk: &Disk, dir: &Path, wanted: &[u8]) -> bool {
 
 /// Recovers the log after a crash. It has all records but the lost ones, or those as well, and a second repair completes it. The damaged
 /// bytes are somewhere, because nothing is deleted.
-fn check_after_crash(sim: &SimDisk, batches: &[Expected], good: &LogReader, damaged: &[u8]) {
+fn check_after_crash(sim: &SimDisk, batches: &[ExpectedBatch], good: &LogReader, damaged: &[u8]) {
     let dir = log_dir(sim);
     let stop = dir.begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).unwrap();
@@ -299,7 +300,12 @@ fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
         check_all(&log);
         repair_all(&log, &good).unwrap();
         for (ops, crashed) in sim.crash_points().enumerate() {
-            let subsets = [Subset::None, Subset::All, Subset::Random(ops as u64), Subset::Random(!ops as u64)];
+            let subsets = [
+                SurvivingChanges::None,
+                SurvivingChanges::All,
+                SurvivingChanges::Random(ops as u64),
+                SurvivingChanges::Random(!ops as u64),
+            ];
             for subset in subsets {
                 check_after_crash(&crashed.power_failure(subset), &batches, &good, &damaged);
             }
@@ -319,7 +325,7 @@ fn no_failed_call_of_a_repair_loses_a_record() {
             let good = open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash).reader();
             overwrite(&sim, 70, |byte| !byte, 1);
             check_all(&log);
-            for failure in [Failure::Io, Failure::NoSpace] {
+            for failure in [InjectedFailure::Io, InjectedFailure::NoSpace] {
                 sim.inject(Fault::next(kind, failure).after(after));
                 let _ = repair_all(&log, &good);
             }

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, Failure, Fault, OpKind, Subset};
-use host::{Disk, Open, SimDisk};
+use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
 use super::support::*;
@@ -36,7 +36,7 @@ fn path(name: &str) -> PathBuf {
 }
 
 fn write(sim: &SimDisk, name: &str, bytes: &[u8]) {
-    let file = Disk::sim(sim.clone()).open(&path(name), Open::Create).unwrap();
+    let file = Disk::sim(sim.clone()).open(&path(name), OpenMode::Create).unwrap();
     file.set_len(0).unwrap();
     file.write_all_at(bytes, 0).unwrap();
 }
@@ -56,7 +56,7 @@ fn after_a_process_crash_only_what_follows_the_last_index_entry_is_verified() {
     let flip = |position: u64| {
         let copy = sim.fork_after_process_crash();
         let disk = Disk::sim(copy.clone());
-        disk.open(&log_file, Open::ReadWrite).unwrap().write_all_at(&[0xEE], position).unwrap();
+        disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], position).unwrap();
         copy
     };
     let first_body = batches()[0].len() as u64 - 1;
@@ -84,7 +84,7 @@ fn every_kind_of_recovery_gives_the_same_indexes() {
         for (name, garbage) in files(&sim, "index").iter().flat_map(|name| (0..3).map(move |garbage| (name, garbage))) {
             let copy = sim.fork_after_process_crash();
             let disk = Disk::sim(copy.clone());
-            let file = disk.open(name, Open::ReadWrite).unwrap();
+            let file = disk.open(name, OpenMode::ReadWrite).unwrap();
             let len = file.len().unwrap();
             match garbage {
                 0 => file.set_len(len / 2).unwrap(),
@@ -122,7 +122,7 @@ fn after_a_power_failure_only_what_is_above_the_recovery_point_is_verified() {
         let copy = sim.fork_after_process_crash();
         let disk = Disk::sim(copy.clone());
         let position = sizes[..=batch].iter().sum::<u64>() - 1;
-        disk.open(&log_file, Open::ReadWrite).unwrap().write_all_at(&[0xEE], position).unwrap();
+        disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], position).unwrap();
         if let Some(text) = point {
             disk.write_atomic(Path::new("/data/recovery-point-offset-checkpoint"), text.as_bytes()).unwrap();
         }
@@ -235,7 +235,7 @@ fn an_empty_or_missing_last_segment_is_no_damage() {
             let disk = Disk::sim(sim.clone());
             match is_missing {
                 true => disk.remove_file(&last).unwrap(),
-                false => disk.open(&last, Open::ReadWrite).unwrap().set_len(0).unwrap(),
+                false => disk.open(&last, OpenMode::ReadWrite).unwrap().set_len(0).unwrap(),
             }
             let mut log = open(&sim, small(), stop);
             let found = read_all(&log.reader()).unwrap();
@@ -250,7 +250,7 @@ fn an_emptied_sealed_segment_is_told_after_any_stop() {
     for stop in STOPS {
         let sim = closed();
         let log_file = &files(&sim, ".log")[1];
-        Disk::sim(sim.clone()).open(log_file, Open::ReadWrite).unwrap().set_len(0).unwrap();
+        Disk::sim(sim.clone()).open(log_file, OpenMode::ReadWrite).unwrap().set_len(0).unwrap();
         // No checkpoint tells what was synced.
         let log = open(&sim, small(), stop);
         let [damage] = log.damage()[..] else { panic!("{:?}", log.damage()) };
@@ -292,7 +292,7 @@ fn damage_is_copied_and_remembered() {
     let disk = Disk::sim(sim.clone());
     let log_file = files(&sim, ".log").remove(0);
     let (position, len) = (batches()[0].len(), batches()[1].len());
-    disk.open(&log_file, Open::ReadWrite).unwrap().write_all_at(&[0xEE], (position + len - 1) as u64).unwrap();
+    disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], (position + len - 1) as u64).unwrap();
     let bytes = disk.read(&log_file).unwrap()[position..position + len].to_vec();
     let wanted = [Damage { segment: Offset(0), position: position as u32, len: len as u32 }];
     let log = open(&sim, LogConfig::default(), LastStop::PowerFailure);
@@ -313,7 +313,7 @@ fn damage_is_copied_and_remembered() {
         let copy = sim.fork_after_process_crash();
         let flipped = [text[bit / 8] ^ (1 << (bit % 8))];
         Disk::sim(copy.clone())
-            .open(&sidecar, Open::ReadWrite)
+            .open(&sidecar, OpenMode::ReadWrite)
             .unwrap()
             .write_all_at(&flipped, bit as u64 / 8)
             .unwrap();
@@ -328,12 +328,12 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
     let kinds = [OpKind::Open, OpKind::Write, OpKind::SetLen, OpKind::Rename, OpKind::CreateDir, OpKind::Remove];
     for kind in kinds {
         for after in 0..40 {
-            let sim = source.power_failure(Subset::Random(after)).fork_after_process_crash();
+            let sim = source.power_failure(SurvivingChanges::Random(after)).fork_after_process_crash();
             let dir = log_dir(&sim);
             if dir.begin_session().is_err() || !dir.logs().unwrap().contains(&NAME.to_owned()) {
                 continue;
             }
-            sim.inject(Fault::next(kind, Failure::NoSpace).after(after).times(u64::MAX));
+            sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(after).times(u64::MAX));
             let opened = Log::open(&dir, NAME, small(), LastStop::PowerFailure);
             match &opened {
                 Ok(_) => {}
@@ -375,7 +375,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         dir.begin_session().unwrap();
         let logs = dir.create_logs(wanted_logs(7), 1);
         let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
-        let cut = sim.power_failure(Subset::None);
+        let cut = sim.power_failure(SurvivingChanges::None);
         assert!(opened(&cut, 7, LastStop::PowerFailure).iter().all(Result::is_ok), "they were created durably");
         for log in &mut logs {
             append(log, &batches()[..3]);
@@ -384,7 +384,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         let crashed = sim.fork_after_process_crash();
         let logs = opened_with(&crashed, 7, LastStop::ProcessCrash, &flushed());
         assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastStop::ProcessCrash, "all are open");
-        let after_cut = crashed.power_failure(Subset::None);
+        let after_cut = crashed.power_failure(SurvivingChanges::None);
         for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastStop::PowerFailure)) {
             let found = read_all(&log.unwrap().reader()).unwrap();
             assert_eq!(found, expected(&batches()[..3], 0));
@@ -410,7 +410,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
             assert_eq!(log.reader().durable_end().offset, Offset(0), "nobody has synced it");
             assert!(log.has_unflushed_roll(), "the next checkpoint flushes it");
         }
-        for log in opened(&crashed.power_failure(Subset::None), 7, LastStop::PowerFailure) {
+        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), [], "as if the process had not died");
         }
         let (one_by_one, together) = logs.split_at_mut(3);
@@ -421,7 +421,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
         for log in &logs {
             assert_eq!((log.reader().durable_end(), log.has_unflushed_roll()), (log.reader().end(), false));
         }
-        for log in opened(&crashed.power_failure(Subset::None), 7, LastStop::PowerFailure) {
+        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), expected(&batches()[..3], 0));
         }
     }
@@ -443,13 +443,14 @@ fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
         drop(log);
         let crashed = sim.fork_after_process_crash();
         let next = Path::new("/data/t-0").join(format!("{:020}.log", end.0));
-        Disk::sim(crashed.clone()).open(&next, Open::CreateNew).unwrap();
+        Disk::sim(crashed.clone()).open(&next, OpenMode::CreateNew).unwrap();
         let mut log = opened_with(&crashed, 7, LastStop::ProcessCrash, &config).remove(0).unwrap();
         assert_eq!(log.reader().end().offset, end);
         append(&mut log, &batches()[2..3]);
         log.flush().unwrap();
         let found = read_all(&log.reader()).unwrap();
-        let again = opened(&crashed.power_failure(Subset::None), 7, LastStop::PowerFailure).remove(0).unwrap();
+        let again =
+            opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure).remove(0).unwrap();
         assert_eq!(read_all(&again.reader()).unwrap(), found, "what was flushed is durable");
     }
 }
@@ -465,7 +466,7 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     Disk::sim(copy.clone()).remove_dir_all(Path::new("/data/t-3")).unwrap();
     let logs = opened(&copy, 6, LastStop::PowerFailure);
     assert_eq!(logs.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, true, true, false, true, true]);
-    sim.inject(Fault::next(OpKind::SyncFilesystem, Failure::NoSpace));
+    sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::NoSpace));
     let failed = log_dir(&sim);
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
     let logs = failed.open_logs(&wanted, LastStop::PowerFailure, 2, &|_| {});
@@ -479,7 +480,9 @@ fn logs_whose_creation_a_crash_interrupted_can_be_created_again() {
     let before = sim.op_count();
     drop(log_dir(&sim).create_logs(wanted_logs(5), 1));
     for crashed in sim.crash_points().skip(before) {
-        for subset in [Subset::All, Subset::None, Subset::Random(1), Subset::Random(2)] {
+        for subset in
+            [SurvivingChanges::All, SurvivingChanges::None, SurvivingChanges::Random(1), SurvivingChanges::Random(2)]
+        {
             let logs = log_dir(&crashed.power_failure(subset)).create_logs(wanted_logs(5), 1);
             let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
             logs.iter_mut().for_each(|log| assert_eq!(append(log, &batches()[..1]), Offset(0)));
@@ -500,7 +503,7 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
         {
             let served = |sim: &SimDisk, stop: LastStop| served(sim, &config, stop);
             let sim = match stop {
-                LastStop::PowerFailure => source.power_failure(Subset::Random(seed)),
+                LastStop::PowerFailure => source.power_failure(SurvivingChanges::Random(seed)),
                 _ => torn(&source, seed),
             };
             if !Disk::sim(sim.clone()).exists(&path("")).unwrap() {
@@ -513,12 +516,12 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
             let _ = served(&sim, stop);
             for crashed in sim.crash_points() {
                 assert!(served(&crashed.fork_after_process_crash(), stop) == wanted, "seed {seed}, {stop:?}");
-                let cut = crashed.power_failure(Subset::Random(seed));
+                let cut = crashed.power_failure(SurvivingChanges::Random(seed));
                 if stop == LastStop::PowerFailure {
                     assert!(served(&cut, LastStop::PowerFailure) == wanted, "seed {seed}, {stop:?}");
                 }
             }
-            let again = served(&sim.power_failure(Subset::None), LastStop::PowerFailure);
+            let again = served(&sim.power_failure(SurvivingChanges::None), LastStop::PowerFailure);
             if stop == LastStop::ProcessCrash && config == small() {
                 assert!(wanted.starts_with(&again), "seed {seed}: the rest of the log is a prefix");
             } else {
@@ -533,7 +536,7 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
 fn torn(source: &SimDisk, seed: u64) -> SimDisk {
     let sim = source.fork_after_process_crash();
     let last = files(&sim, ".log").pop().unwrap();
-    let file = Disk::sim(sim.clone()).open(&last, Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&last, OpenMode::ReadWrite).unwrap();
     file.set_len(file.len().unwrap() - seed % 60).unwrap();
     sim
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use host::{Disk, FileSlice, SimDisk};
 use record::{
-    Batch, BatchBuilder, Compression, LeaderEpoch, Limits, Offset, ProducedBatch, ProducerEpoch, ProducerId, Rules,
-    Timestamp, Uuid, validate,
+    Batch, BatchBuilder, Compression, DecompressionLimits, LeaderEpoch, Offset, ProduceRules, ProducedBatch,
+    ProducerEpoch, ProducerId, Timestamp, Uuid, validate,
 };
 
-use crate::{AppendError, AppendOutcome, LastStop, Log, LogConfig, LogDir, LogReader, Outcomes, ReadError};
+use crate::{AppendError, AppendOutcome, AppendOutcomes, LastStop, Log, LogConfig, LogDir, LogReader, ReadError};
 pub use crate::{ReadMode, ReadOptions};
 
 pub(crate) const NAME: &str = "orders-3";
@@ -67,13 +67,13 @@ fn append_records(builder: &mut BatchBuilder, timestamps: &[i64], value_len: usi
 }
 
 pub(crate) fn produced(bytes: &[u8]) -> ProducedBatch<'_> {
-    let rules = Rules::lenient(NOW);
+    let rules = ProduceRules::lenient(NOW);
     validate(bytes, &rules).unwrap()
 }
 
 pub(crate) fn try_append(log: &mut Log, batches: &[Vec<u8>]) -> Result<Vec<AppendOutcome>, AppendError> {
     let produced: Vec<_> = batches.iter().map(|bytes| produced(bytes)).collect();
-    let mut outcomes = Outcomes::new();
+    let mut outcomes = AppendOutcomes::new();
     log.append(&produced, EPOCH, NOW, &mut outcomes)?;
     Ok(outcomes.into_vec())
 }
@@ -91,14 +91,14 @@ pub(crate) fn append(log: &mut Log, batches: &[Vec<u8>]) -> Offset {
 
 /// The offsets and bytes of a batch, as readers of the log should get them.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Expected {
+pub(crate) struct ExpectedBatch {
     pub(crate) base: i64,
     pub(crate) next: i64,
     pub(crate) bytes: Vec<u8>,
 }
 
 /// Returns the batches as they are in the log if the first one gets the offset `base`.
-pub(crate) fn expected(batches: &[Vec<u8>], mut base: i64) -> Vec<Expected> {
+pub(crate) fn expected(batches: &[Vec<u8>], mut base: i64) -> Vec<ExpectedBatch> {
     let place = |bytes: &Vec<u8>| {
         let expected = placed(bytes, base, EPOCH);
         base = expected.next;
@@ -108,20 +108,20 @@ pub(crate) fn expected(batches: &[Vec<u8>], mut base: i64) -> Vec<Expected> {
 }
 
 /// Returns a batch as it is in the log at the offset `base`.
-pub(crate) fn placed(bytes: &[u8], base: i64, epoch: LeaderEpoch) -> Expected {
+pub(crate) fn placed(bytes: &[u8], base: i64, epoch: LeaderEpoch) -> ExpectedBatch {
     let header = *Batch::parse(bytes).unwrap().header();
     let mut stamped = record::stamp(&header, Offset(base), epoch).to_vec();
     stamped.extend_from_slice(&bytes[record::STAMP_LEN..]);
-    Expected { base, next: base + i64::from(header.last_offset_delta) + 1, bytes: stamped }
+    ExpectedBatch { base, next: base + i64::from(header.last_offset_delta) + 1, bytes: stamped }
 }
 
 /// Returns the bytes of all `batches`, as a leader sends them.
-pub(crate) fn bytes_of(batches: &[Expected]) -> Vec<u8> {
+pub(crate) fn bytes_of(batches: &[ExpectedBatch]) -> Vec<u8> {
     batches.iter().flat_map(|batch| batch.bytes.iter().copied()).collect()
 }
 
 /// Reads the log from its start to its end, and returns all batches.
-pub(crate) fn read_all(reader: &LogReader) -> Result<Vec<Expected>, crate::ReadError> {
+pub(crate) fn read_all(reader: &LogReader) -> Result<Vec<ExpectedBatch>, crate::ReadError> {
     let mut found = Vec::new();
     let mut from = reader.log_start_offset();
     while let Some(slice) = reader.read(from, ReadOptions::up_to(reader.end()))? {
@@ -131,7 +131,7 @@ pub(crate) fn read_all(reader: &LogReader) -> Result<Vec<Expected>, crate::ReadE
             let batch = batch.expect("only whole batches");
             assert!(batch.crc_ok());
             let (base, next) = (batch.header().base_offset.0, batch.header().next_offset().0);
-            found.push(Expected { base, next, bytes: batch.bytes().to_vec() });
+            found.push(ExpectedBatch { base, next, bytes: batch.bytes().to_vec() });
         }
         from = Offset(found.last().expect("a slice has a batch").next);
     }
@@ -139,12 +139,12 @@ pub(crate) fn read_all(reader: &LogReader) -> Result<Vec<Expected>, crate::ReadE
 }
 
 /// Returns the offset and timestamp of each record in `batches`, in order.
-pub(crate) fn record_times(batches: &[Expected]) -> Vec<(Offset, Timestamp)> {
+pub(crate) fn record_times(batches: &[ExpectedBatch]) -> Vec<(Offset, Timestamp)> {
     let mut times = Vec::new();
     for batch in batches {
         let mut scratch = Vec::new();
         let batch = Batch::parse(&batch.bytes).unwrap();
-        let records = batch.records(&Limits::default(), &mut scratch).unwrap();
+        let records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap();
         times.extend(records.map(|record| record.unwrap()).map(|record| (record.offset, record.timestamp)));
     }
     times

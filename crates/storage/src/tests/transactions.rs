@@ -6,7 +6,7 @@ mod aborted_indexes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use host::SimDisk;
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use proptest::prelude::*;
 use record::{FinishedBatches, ProducerEpoch, ProducerId, TransactionMarker, TransactionResult};
 
@@ -27,10 +27,10 @@ pub(crate) fn end(id: i64, result: TransactionResult) -> TransactionEnd {
 }
 
 /// Lets a producer begin a transaction, as the broker does after it has asked the coordinator.
-pub(crate) fn enrol(log: &mut Log, id: i64, sequence: i32) {
+pub(crate) fn verify_transaction(log: &mut Log, id: i64, sequence: i32) {
     let id = ProducerId(id);
-    if let Some(enrolment) = log.begin_enrolment(id, ProducerEpoch(0), sequence, NOW).unwrap() {
-        log.enrol(id, enrolment);
+    if let Some(guard) = log.begin_enrolment(id, ProducerEpoch(0), sequence, NOW).unwrap() {
+        log.confirm_verification(id, guard);
     }
 }
 
@@ -83,19 +83,19 @@ fn action() -> impl Strategy<Value = Action> {
 
 /// The batches that consumers of committed records should get.
 #[derive(Default)]
-pub(crate) struct Model {
+pub(crate) struct TransactionModel {
     next: i64,
     sequences: BTreeMap<i64, i32>,
     open: BTreeMap<i64, Vec<i64>>,
     visible: BTreeSet<i64>,
 }
 
-impl Model {
+impl TransactionModel {
     pub(crate) fn run(&mut self, log: &mut Log, action: Action) {
         match action {
             Action::Write(id) => {
                 let sequence = self.sequences.entry(id).or_default();
-                enrol(log, id, *sequence);
+                verify_transaction(log, id, *sequence);
                 assert_eq!(append(log, &[transactional(id, *sequence)]).0, self.next);
                 *sequence += 1;
                 self.open.entry(id).or_default().push(self.next);
@@ -127,7 +127,7 @@ proptest! {
     #[test]
     fn consumers_get_committed_records_only(actions in prop::collection::vec(action(), 1..80), flushed in 0..80_usize) {
         let sim = SimDisk::new();
-        let (mut log, mut model) = (create(&sim, small()), Model::default());
+        let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
         for (index, action) in actions.iter().enumerate() {
             model.run(&mut log, *action);
             prop_assert_eq!(committed(&log.reader()), model.expected());
@@ -143,7 +143,7 @@ proptest! {
         let killed = open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash);
         prop_assert_eq!(committed(&killed.reader()), model.expected());
         log.flush().unwrap();
-        let recovered = open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure);
+        let recovered = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
         prop_assert_eq!(committed(&recovered.reader()), model.expected());
         log.close().unwrap();
         prop_assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
@@ -153,7 +153,7 @@ proptest! {
 #[test]
 fn a_truncation_opens_transactions_again() {
     let sim = SimDisk::new();
-    let (mut log, mut model) = (create(&sim, small()), Model::default());
+    let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
     for action in [Action::Write(1), Action::Write(2), Action::End(1, TransactionResult::Abort), Action::Write(2)] {
         model.run(&mut log, action);
     }
@@ -176,16 +176,16 @@ fn a_late_batch_opens_no_transaction() {
         matches!(outcomes[..], [AppendOutcome::Rejected(SequenceError::NotEnrolled { .. })])
     };
     assert!(refused(&mut log, 0));
-    enrol(&mut log, 1, 0);
+    verify_transaction(&mut log, 1, 0);
     append(&mut log, &[transactional(1, 0)]);
     log.end_transaction(&end(1, TransactionResult::Abort), EPOCH, NOW).unwrap();
     assert!(refused(&mut log, 1));
     // The coordinator's answer for the last transaction arrives after its marker (KAFKA-14884).
     let late = log.begin_enrolment(id, ProducerEpoch(0), 1, NOW).unwrap().unwrap();
     log.end_transaction(&end(1, TransactionResult::Abort), EPOCH, NOW).unwrap();
-    log.enrol(id, late);
+    log.confirm_verification(id, late);
     assert!(refused(&mut log, 1));
-    enrol(&mut log, 1, 1);
+    verify_transaction(&mut log, 1, 1);
     append(&mut log, &[transactional(1, 1)]);
 }
 
@@ -193,7 +193,7 @@ fn a_late_batch_opens_no_transaction() {
 #[test]
 fn a_repeated_marker_does_not_stop_the_next_transaction() {
     let mut log = create(&SimDisk::new(), small());
-    enrol(&mut log, 1, 0);
+    verify_transaction(&mut log, 1, 0);
     append(&mut log, &[transactional(1, 0)]);
     let marker = TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 3 };
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(1));
@@ -201,7 +201,7 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
     log.end_transaction(&end, EPOCH, NOW).unwrap();
     let next = log.begin_enrolment(producer_id, producer_epoch, 0, NOW).unwrap().unwrap();
     log.end_transaction(&end, EPOCH, NOW).unwrap();
-    log.enrol(producer_id, next);
+    log.confirm_verification(producer_id, next);
     assert_eq!(log.begin_enrolment(producer_id, producer_epoch, 0, NOW).unwrap(), None);
 }
 
@@ -210,20 +210,20 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
 #[test]
 fn a_late_copy_of_a_batch_does_not_stop_the_next_transaction() {
     let mut log = create(&SimDisk::new(), small());
-    enrol(&mut log, 1, 0);
+    verify_transaction(&mut log, 1, 0);
     append(&mut log, &[transactional(1, 0)]);
     log.end_transaction(&end(1, TransactionResult::Commit), EPOCH, NOW).unwrap();
-    enrol(&mut log, 1, 0);
+    verify_transaction(&mut log, 1, 0);
     let outcomes = try_append(&mut log, &[transactional(1, 0)]).unwrap();
     assert!(matches!(outcomes[..], [AppendOutcome::Duplicate { .. }]), "{outcomes:?}");
-    enrol(&mut log, 1, 1);
+    verify_transaction(&mut log, 1, 1);
     append(&mut log, &[transactional(1, 1)]);
 }
 
 #[test]
 fn markers_of_old_coordinators_and_epochs_are_refused() {
     let mut log = create(&SimDisk::new(), small());
-    enrol(&mut log, 1, 0);
+    verify_transaction(&mut log, 1, 0);
     append(&mut log, &[transactional(1, 0)]);
     let own_epoch = |epoch, coordinator_epoch| {
         let marker = TransactionMarker { result: TransactionResult::Commit, coordinator_epoch };

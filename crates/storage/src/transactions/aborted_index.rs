@@ -8,7 +8,7 @@
 //! A transaction is in the index of the segment with its marker. An entry is written before the marker, so no reader sees an
 //! aborted record without its entry. The file exists only if the segment has such markers.
 //!
-//! The index can be rebuilt from the batches ([`crate::reader::aborted_transactions`]). An [`IndexNote`] beside the file tells whether entries are lost. The
+//! The index can be rebuilt from the batches ([`crate::reader::aborted_transactions`]). An [`TxnIndexChecksum`] beside the file tells whether entries are lost. The
 //! first use of the index compares the two.
 
 use std::io;
@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use host::File;
 use record::{Offset, ProducerId, crc32c};
 
-use super::index_checksum::{IndexNote, PIECE_BYTES};
+use super::index_checksum::{PIECE_BYTES, TxnIndexChecksum};
 use crate::files::io_errors::is_storage_full;
 use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::files::{self, Durable, SegmentFileKind};
@@ -181,7 +181,7 @@ impl TransactionIndex {
     pub(crate) fn replace(&self, entries: &[AbortedTransaction]) -> io::Result<()> {
         let bytes = encode(entries);
         // If a crash or a full disk interrupts this, the note tells that the file is not complete.
-        let note = IndexNote::of(entries.len(), &bytes);
+        let note = TxnIndexChecksum::of(entries.len(), &bytes);
         self.file.disk().write_atomic(&self.file.beside(files::TXN_NOTE), &note.encode())?;
         self.noted.store(note.entries, Ordering::Relaxed);
         let file = self.file.create()?;
@@ -243,7 +243,7 @@ impl TransactionIndex {
     /// Makes `entries` count instead of the file, like [`TransactionIndex::remember`], and notes them beside the file, so that the next
     /// start rebuilds it.
     pub(crate) fn remember_and_note(&self, entries: Vec<AbortedTransaction>) -> io::Result<()> {
-        let note = IndexNote::of(entries.len(), &encode(&entries));
+        let note = TxnIndexChecksum::of(entries.len(), &encode(&entries));
         self.remember(entries);
         files::replace(self.file.disk(), &self.file.beside(files::TXN_NOTE), &note.encode(), Durable::No)
     }
@@ -278,7 +278,7 @@ impl TransactionIndex {
 
     /// Writes a note about the first `entries` entries of the file.
     fn write_note(&self, entries: u32) -> io::Result<()> {
-        let note = IndexNote { entries, checksum: self.checksum(entries)? };
+        let note = TxnIndexChecksum { entries, checksum: self.checksum(entries)? };
         let (disk, path) = (self.file.disk(), self.file.beside(files::TXN_NOTE));
         match files::replace(disk, &path, &note.encode(), Durable::No) {
             // No note is better than a wrong one.
@@ -293,7 +293,7 @@ impl TransactionIndex {
         }
     }
 
-    /// Returns the checksum of the first `entries` entries for their [`IndexNote`].
+    /// Returns the checksum of the first `entries` entries for their [`TxnIndexChecksum`].
     fn checksum(&self, entries: u32) -> io::Result<u32> {
         let (len, mut sums, mut at) = (entries as usize * ENTRY_LEN, Vec::new(), 0);
         let mut piece = vec![0; len.min(PIECE_BYTES)];
@@ -353,7 +353,7 @@ impl TransactionIndex {
         };
         let count = u32::try_from(len / ENTRY_LEN as u64).unwrap_or(UNKNOWN - 1);
         let note = files::read_if_there(self.file.disk(), &self.file.beside(files::TXN_NOTE))?;
-        if let Some(note) = note.as_deref().and_then(IndexNote::decode) {
+        if let Some(note) = note.as_deref().and_then(TxnIndexChecksum::decode) {
             // Entries are appended between two notes, so the file may have more than the note says, but never fewer.
             if count < note.entries || self.checksum(note.entries)? != note.checksum {
                 return Err(damaged());

@@ -18,7 +18,7 @@ use crate::files::checkpoint;
 
 /// The number of entries at the start of an index of aborted transactions, and their checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct IndexNote {
+pub(crate) struct TxnIndexChecksum {
     pub(crate) entries: u32,
     /// The CRC-32C of the CRC-32Cs of the entries' pieces, each of [`PIECE_BYTES`].
     pub(crate) checksum: u32,
@@ -27,11 +27,11 @@ pub(crate) struct IndexNote {
 /// The number of bytes of an index whose checksum is computed at a time, so that a long index is never in memory as a whole.
 pub(crate) const PIECE_BYTES: usize = 1 << 16;
 
-impl IndexNote {
+impl TxnIndexChecksum {
     /// Returns the note for an index with `entries` entries, which are encoded in `bytes`.
-    pub(crate) fn of(entries: usize, bytes: &[u8]) -> IndexNote {
+    pub(crate) fn of(entries: usize, bytes: &[u8]) -> TxnIndexChecksum {
         let sums: Vec<u8> = bytes.chunks(PIECE_BYTES).flat_map(|piece| crc32c(piece).to_be_bytes()).collect();
-        IndexNote { entries: u32::try_from(entries).unwrap_or(u32::MAX), checksum: crc32c(&sums) }
+        TxnIndexChecksum { entries: u32::try_from(entries).unwrap_or(u32::MAX), checksum: crc32c(&sums) }
     }
 
     /// Returns the content of the file with this note.
@@ -41,10 +41,10 @@ impl IndexNote {
     }
 
     /// Returns the note in a file, or `None` if the file is damaged.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<IndexNote> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<TxnIndexChecksum> {
         let notes = checkpoint::decode(checkpoint::without_checksum(bytes)?, |line| {
             let (entries, checksum) = line.split_once(' ')?;
-            Some(IndexNote { entries: checkpoint::number(entries)?, checksum: checkpoint::number(checksum)? })
+            Some(TxnIndexChecksum { entries: checkpoint::number(entries)?, checksum: checkpoint::number(checksum)? })
         })?;
         notes.first().copied()
     }
@@ -56,14 +56,14 @@ mod tests {
 
     #[test]
     fn a_damaged_note_counts_as_none() {
-        let note = IndexNote::of(2, &[7; 68]);
+        let note = TxnIndexChecksum::of(2, &[7; 68]);
         let bytes = note.encode();
-        assert_eq!(IndexNote::decode(&bytes), Some(note));
+        assert_eq!(TxnIndexChecksum::decode(&bytes), Some(note));
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(IndexNote::decode(&damaged), None, "bit {bit}");
+            assert_eq!(TxnIndexChecksum::decode(&damaged), None, "bit {bit}");
         }
-        assert_eq!(IndexNote::decode(b""), None);
+        assert_eq!(TxnIndexChecksum::decode(b""), None);
     }
 }

@@ -11,29 +11,29 @@ use crate::log_position::LogPosition;
 /// The transactions of a log that are open, or whose end may not be committed yet. The writer of the log changes them, and any
 /// thread asks for the first one.
 #[derive(Debug, Default)]
-pub(crate) struct Unstable {
+pub(crate) struct UnstableTransactions {
     /// `true` while there is any such transaction. Readers of other logs need no lock.
     has_any: AtomicBool,
-    transactions: Mutex<Transactions>,
+    transactions: Mutex<TransactionStarts>,
 }
 
 #[derive(Debug, Default)]
-struct Transactions {
+struct TransactionStarts {
     /// The positions at which the open transactions begin, by offset.
     open: BTreeMap<Offset, LogPosition>,
     /// The transactions that have a marker, by their first offset. They count until the marker is below the high watermark: another
     /// leader may not have it.
-    ended: BTreeMap<Offset, Ended>,
+    ended: BTreeMap<Offset, EndedTransaction>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Ended {
+struct EndedTransaction {
     start: LogPosition,
     /// The offset of the marker that ended the transaction.
     marker: Offset,
 }
 
-impl Unstable {
+impl UnstableTransactions {
     /// Notes that a transaction begins at `start`. Must be called before readers see the batch there.
     pub(crate) fn begin(&self, start: LogPosition) {
         let mut transactions = self.lock();
@@ -47,7 +47,7 @@ impl Unstable {
     pub(crate) fn end(&self, first: Offset, marker: Offset) -> Offset {
         let mut transactions = self.lock();
         if let Some(start) = transactions.open.remove(&first) {
-            transactions.ended.insert(first, Ended { start, marker });
+            transactions.ended.insert(first, EndedTransaction { start, marker });
         }
         transactions.open.keys().next().copied().unwrap_or(marker + 1)
     }
@@ -57,7 +57,7 @@ impl Unstable {
         let mut transactions = self.lock();
         let open: BTreeMap<_, _> = starts.map(|start| (start.offset, start)).collect();
         self.has_any.store(!open.is_empty(), Ordering::Release);
-        *transactions = Transactions { open, ended: BTreeMap::new() };
+        *transactions = TransactionStarts { open, ended: BTreeMap::new() };
     }
 
     /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets ended ones
@@ -68,7 +68,7 @@ impl Unstable {
             return None;
         }
         let mut transactions = self.lock();
-        let Transactions { open, ended } = &mut *transactions;
+        let TransactionStarts { open, ended } = &mut *transactions;
         // Until its marker is committed, a new leader may lack the marker, and the transaction would be open again.
         while ended.first_entry().is_some_and(|entry| entry.get().marker < high_watermark) {
             ended.pop_first();
@@ -79,7 +79,7 @@ impl Unstable {
         first
     }
 
-    fn lock(&self) -> MutexGuard<'_, Transactions> {
+    fn lock(&self) -> MutexGuard<'_, TransactionStarts> {
         self.transactions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -92,13 +92,13 @@ mod tests {
         LogPosition { offset: Offset(offset), segment: Offset(0), position: 10 * offset as u32 }
     }
 
-    fn first(unstable: &Unstable, high_watermark: i64) -> Option<i64> {
+    fn first(unstable: &UnstableTransactions, high_watermark: i64) -> Option<i64> {
         unstable.first(Offset(high_watermark)).map(|start| start.offset.0)
     }
 
     #[test]
     fn the_first_open_transaction_counts() {
-        let unstable = Unstable::default();
+        let unstable = UnstableTransactions::default();
         assert_eq!(first(&unstable, 100), None);
         unstable.begin(at(5));
         unstable.begin(at(7));
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn an_ended_transaction_counts_until_its_marker_is_committed() {
-        let unstable = Unstable::default();
+        let unstable = UnstableTransactions::default();
         unstable.begin(at(5));
         unstable.begin(at(6));
         unstable.end(Offset(5), Offset(8));

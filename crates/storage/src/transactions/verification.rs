@@ -2,42 +2,42 @@
 //!
 //! A transactional batch may only enter a log that the coordinator knows as a part of the transaction: otherwise the log gets no
 //! marker, and the transaction holds back the last stable offset for ever. The question to the coordinator takes time, and the
-//! transaction may end meanwhile. So an enrolment begins before the question, a marker removes it, and the coordinator's answer
-//! counts only for the same enrolment.
+//! transaction may end meanwhile. So a verification begins before the question, a marker removes it, and the coordinator's answer
+//! counts only for the same verification.
 
 use std::collections::HashMap;
 
 use record::{BatchHeader, ProducerEpoch, ProducerId, Timestamp};
 
-/// The number of one enrolment of a producer. It is valid until the producer gets a marker.
+/// The number of one verification of a producer. It is valid until the producer gets a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Enrolment(u64);
 
 /// The producers of a log that want to begin a transaction, or may do so.
 #[derive(Debug, Default)]
-pub(crate) struct Enrolments {
-    producers: HashMap<ProducerId, Enrolled>,
+pub(crate) struct TransactionVerifications {
+    producers: HashMap<ProducerId, VerificationState>,
     last: u64,
 }
 
 /// A producer that wants to begin a transaction, or may do so.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Enrolled {
-    enrolment: Enrolment,
+pub(crate) struct VerificationState {
+    guard: Enrolment,
     epoch: ProducerEpoch,
-    /// The lowest sequence number among the first batches that wait for the enrolment. A later one must not overtake it.
+    /// The lowest sequence number among the first batches that wait for the verification. A later one must not overtake it.
     first_sequence: i32,
     /// `true` if the coordinator knows that the transaction has records in this log.
     is_confirmed: bool,
     since: Timestamp,
 }
 
-/// The number of enrolments at which the older half is removed. Most take milliseconds, but those with invented producer ids would stay
+/// The number of verifications at which the older half is removed. Most take milliseconds, but those with invented producer ids would stay
 /// for `producer.id.expiration.ms`.
-const ENROLMENTS_MAX: usize = 100_000;
+const VERIFICATIONS_MAX: usize = 100_000;
 
-impl Enrolments {
-    /// Begins the enrolment of a producer, or continues the present one. Returns `None` if it may already begin a transaction.
+impl TransactionVerifications {
+    /// Begins the verification of a producer, or continues the present one. Returns `None` if it may already begin a transaction.
     pub(crate) fn begin(
         &mut self,
         id: ProducerId,
@@ -45,12 +45,12 @@ impl Enrolments {
         first_sequence: i32,
         now: Timestamp,
     ) -> Option<Enrolment> {
-        if self.producers.len() >= ENROLMENTS_MAX {
-            let last_removed = self.last - ENROLMENTS_MAX as u64 / 2;
-            self.producers.retain(|_, known| known.enrolment.0 > last_removed);
+        if self.producers.len() >= VERIFICATIONS_MAX {
+            let last_removed = self.last - VERIFICATIONS_MAX as u64 / 2;
+            self.producers.retain(|_, known| known.guard.0 > last_removed);
         }
-        let enrolment = Enrolment(self.last + 1);
-        let new = Enrolled { enrolment, epoch, first_sequence, is_confirmed: false, since: now };
+        let guard = Enrolment(self.last + 1);
+        let new = VerificationState { guard, epoch, first_sequence, is_confirmed: false, since: now };
         let known = self.producers.entry(id).or_insert(new);
         // A confirmation for an earlier epoch says nothing about the transaction of this one.
         if known.epoch != epoch {
@@ -58,15 +58,15 @@ impl Enrolments {
         }
         // Several requests may wait for the coordinator, and none may overtake the one with the lowest sequence number.
         known.first_sequence = known.first_sequence.min(first_sequence);
-        let Enrolled { enrolment, is_confirmed, .. } = *known;
-        self.last = self.last.max(enrolment.0);
-        (!is_confirmed).then_some(enrolment)
+        let VerificationState { guard, is_confirmed, .. } = *known;
+        self.last = self.last.max(guard.0);
+        (!is_confirmed).then_some(guard)
     }
 
-    /// Notes that the coordinator has confirmed an enrolment. Does nothing if a marker has ended it.
-    pub(crate) fn confirm(&mut self, id: ProducerId, enrolment: Enrolment) {
+    /// Notes that the coordinator has confirmed a verification. Does nothing if a marker has ended it.
+    pub(crate) fn confirm(&mut self, id: ProducerId, guard: Enrolment) {
         // A marker removes the entry, so a late answer finds none, or one with another number.
-        if let Some(known) = self.producers.get_mut(&id).filter(|known| known.enrolment == enrolment) {
+        if let Some(known) = self.producers.get_mut(&id).filter(|known| known.guard == guard) {
             known.is_confirmed = true;
         }
     }
@@ -83,25 +83,25 @@ impl Enrolments {
         self.producers.get(&id).is_some_and(|known| known.is_confirmed && known.epoch == epoch)
     }
 
-    /// Ends the enrolment of a producer, because it has begun a transaction or got a marker.
+    /// Ends the verification of a producer, because it has begun a transaction or got a marker.
     pub(crate) fn end(&mut self, id: ProducerId) {
         if !self.producers.is_empty() {
             self.producers.remove(&id);
         }
     }
 
-    /// Removes and returns the enrolment of a producer if it is for a transaction after those of `epoch`.
-    pub(crate) fn take_after(&mut self, id: ProducerId, epoch: ProducerEpoch) -> Option<Enrolled> {
+    /// Removes and returns the verification of a producer if it is for a transaction after those of `epoch`.
+    pub(crate) fn take_after(&mut self, id: ProducerId, epoch: ProducerEpoch) -> Option<VerificationState> {
         self.producers.get(&id).filter(|known| known.epoch > epoch)?;
         self.producers.remove(&id)
     }
 
-    /// Puts an enrolment back that [`Enrolments::take_after`] has returned.
-    pub(crate) fn put_back(&mut self, id: ProducerId, taken: Option<Enrolled>) {
+    /// Puts a verification back that [`TransactionVerifications::take_after`] has returned.
+    pub(crate) fn put_back(&mut self, id: ProducerId, taken: Option<VerificationState>) {
         self.producers.extend(taken.map(|taken| (id, taken)));
     }
 
-    /// Removes enrolments that are older than `after_ms` milliseconds. Their producers have to begin again.
+    /// Removes verifications that are older than `after_ms` milliseconds. Their producers have to begin again.
     pub(crate) fn expire(&mut self, now: Timestamp, after_ms: i64) {
         self.producers.retain(|_, known| now.0.saturating_sub(known.since.0) < after_ms);
     }
@@ -115,27 +115,32 @@ mod tests {
     const NOW: Timestamp = Timestamp(1_000);
 
     #[test]
-    fn a_confirmation_counts_only_for_the_enrolment_that_asked() {
-        let mut enrolments = Enrolments::default();
-        let first = enrolments.begin(ID, ProducerEpoch(0), 0, NOW).unwrap();
-        assert_eq!(enrolments.begin(ID, ProducerEpoch(0), 0, NOW), Some(first), "a second request asks for the same");
+    fn a_confirmation_counts_only_for_the_verification_that_asked() {
+        let mut verifications = TransactionVerifications::default();
+        let first = verifications.begin(ID, ProducerEpoch(0), 0, NOW).unwrap();
+        assert_eq!(
+            verifications.begin(ID, ProducerEpoch(0), 0, NOW),
+            Some(first),
+            "a second request asks for the same"
+        );
         // The marker of the transaction arrives before the answer of the coordinator.
-        enrolments.end(ID);
-        let second = enrolments.begin(ID, ProducerEpoch(0), 0, NOW).unwrap();
-        enrolments.confirm(ID, first);
-        assert_eq!(enrolments.begin(ID, ProducerEpoch(0), 0, NOW), Some(second));
-        enrolments.confirm(ID, second);
-        assert_eq!(enrolments.begin(ID, ProducerEpoch(0), 0, NOW), None);
-        assert!(enrolments.begin(ID, ProducerEpoch(1), 0, NOW).is_some_and(|third| third != second), "a new epoch");
+        verifications.end(ID);
+        let second = verifications.begin(ID, ProducerEpoch(0), 0, NOW).unwrap();
+        verifications.confirm(ID, first);
+        assert_eq!(verifications.begin(ID, ProducerEpoch(0), 0, NOW), Some(second));
+        verifications.confirm(ID, second);
+        assert_eq!(verifications.begin(ID, ProducerEpoch(0), 0, NOW), None);
+        assert!(verifications.begin(ID, ProducerEpoch(1), 0, NOW).is_some_and(|third| third != second), "a new epoch");
     }
 
     #[test]
-    fn the_older_enrolments_are_removed_when_there_are_too_many() {
-        let mut enrolments = Enrolments::default();
-        let begun = (0..=ENROLMENTS_MAX as i64).map(|id| enrolments.begin(ProducerId(id), ProducerEpoch(0), 0, NOW));
+    fn the_older_verifications_are_removed_when_there_are_too_many() {
+        let mut verifications = TransactionVerifications::default();
+        let begun =
+            (0..=VERIFICATIONS_MAX as i64).map(|id| verifications.begin(ProducerId(id), ProducerEpoch(0), 0, NOW));
         let begun: Vec<_> = begun.collect();
-        assert_eq!(enrolments.producers.len(), ENROLMENTS_MAX / 2 + 1);
-        let last = ProducerId(ENROLMENTS_MAX as i64);
-        assert_eq!(enrolments.begin(last, ProducerEpoch(0), 0, NOW), begun[ENROLMENTS_MAX]);
+        assert_eq!(verifications.producers.len(), VERIFICATIONS_MAX / 2 + 1);
+        let last = ProducerId(VERIFICATIONS_MAX as i64);
+        assert_eq!(verifications.begin(last, ProducerEpoch(0), 0, NOW), begun[VERIFICATIONS_MAX]);
     }
 }

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use record::{Limits, Offset, Timestamp};
+use record::{DecompressionLimits, Offset, Timestamp};
 use serde_json::Value;
 
 /// The records that Kafka's clients read from a golden directory: the content of an `expected.json`.
-pub struct Expected {
+pub struct ExpectedRecords {
     pub topics: Vec<Topic>,
 }
 
@@ -19,12 +19,12 @@ pub struct Topic {
     pub by_time: Vec<(Timestamp, Option<(Offset, Timestamp)>)>,
     /// The offsets of the records that a consumer with `isolation.level=read_committed` gets.
     pub committed: Vec<i64>,
-    pub records: Vec<Seen>,
+    pub records: Vec<ConsumedRecord>,
 }
 
 /// A record as a consumer sees it, with digests in place of the bytes of keys and values.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct ConsumedRecord {
     pub offset: i64,
     pub timestamp: i64,
     pub key: Option<Digest>,
@@ -35,10 +35,10 @@ pub struct Seen {
 /// The length in bytes and the CRC-32C of a key or value.
 pub type Digest = (u64, u64);
 
-impl Expected {
-    pub fn load(path: &Path) -> Expected {
+impl ExpectedRecords {
+    pub fn load(path: &Path) -> ExpectedRecords {
         let json: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
-        Expected {
+        ExpectedRecords {
             topics: json.as_object().unwrap().iter().map(|(name, topic)| Topic::from_json(name, topic)).collect(),
         }
     }
@@ -64,10 +64,10 @@ impl Topic {
     }
 }
 
-fn seen_from_json(json: &Value) -> Seen {
+fn seen_from_json(json: &Value) -> ConsumedRecord {
     let digest = |json: &Value| json.as_array().map(|pair| (pair[0].as_u64().unwrap(), pair[1].as_u64().unwrap()));
     let header = |pair: &Value| (pair[0].as_str().unwrap().to_owned(), digest(&pair[1]));
-    Seen {
+    ConsumedRecord {
         offset: json["offset"].as_i64().unwrap(),
         timestamp: json["timestamp"].as_i64().unwrap(),
         key: digest(&json["key"]),
@@ -77,7 +77,7 @@ fn seen_from_json(json: &Value) -> Seen {
 }
 
 /// Returns the records that a consumer hands out: all except those of control batches.
-pub fn data_records(bytes: &[u8]) -> Vec<Seen> {
+pub fn data_records(bytes: &[u8]) -> Vec<ConsumedRecord> {
     let mut seen = Vec::new();
     for batch in record::batches(bytes).map(Result::unwrap) {
         assert!(batch.crc_ok());
@@ -85,16 +85,16 @@ pub fn data_records(bytes: &[u8]) -> Vec<Seen> {
             continue;
         }
         let mut scratch = Vec::new();
-        let records = batch.records(&Limits::default(), &mut scratch).unwrap();
+        let records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap();
         seen.extend(records.map(|record| seen_of(&record.unwrap())));
     }
     seen
 }
 
-fn seen_of(record: &record::Record<'_>) -> Seen {
+fn seen_of(record: &record::Record<'_>) -> ConsumedRecord {
     let digest = |bytes: Option<&[u8]>| bytes.map(|bytes| (bytes.len() as u64, u64::from(record::crc32c(bytes))));
     let header = |header: record::Header<'_>| (String::from_utf8(header.key.to_vec()).unwrap(), digest(header.value));
-    Seen {
+    ConsumedRecord {
         offset: record.offset.0,
         timestamp: record.timestamp.0,
         key: digest(record.key),

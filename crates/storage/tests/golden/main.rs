@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use expected_records::{Expected, Topic, data_records};
+use expected_records::{ExpectedRecords, Topic, data_records};
 use host::Disk;
 use ottla_storage::{LastStop, Log, LogConfig, LogDir, LogReader, ReadOptions};
 use record::{Offset, Timestamp};
@@ -88,7 +88,7 @@ fn read_from(reader: &LogReader, mut from: Offset) -> Vec<u8> {
 /// Calls `check` for each topic of both golden directories, opened after each kind of stop.
 fn each_log(mut check: impl FnMut(&Copy, &Log, &Topic, &str)) {
     for (set, expected) in SETS {
-        for topic in Expected::load(&golden().join(expected)).topics {
+        for topic in ExpectedRecords::load(&golden().join(expected)).topics {
             for stop in STOPS {
                 let copy = Copy::of(set);
                 let log = copy.open(&topic.name, stop);
@@ -142,7 +142,7 @@ fn look_ups_by_time_find_what_kafka_found() {
 
 #[test]
 fn look_ups_find_the_same_without_kafkas_indexes() {
-    for topic in Expected::load(&golden().join("expected.json")).topics {
+    for topic in ExpectedRecords::load(&golden().join("expected.json")).topics {
         for stop in STOPS {
             let copy = Copy::of("clean");
             for (name, _) in copy.files(&topic.name, "index") {
@@ -161,7 +161,7 @@ fn look_ups_find_the_same_without_kafkas_indexes() {
 /// transactions.
 #[test]
 fn the_golden_directories_contain_every_case() {
-    let expected = Expected::load(&golden().join("expected.json"));
+    let expected = ExpectedRecords::load(&golden().join("expected.json"));
     let topic = |name: &str| expected.topics.iter().find(|topic| topic.name == name).unwrap();
     let times: Vec<_> = topic("times").records.iter().map(|record| record.timestamp).collect();
     assert!(!times.is_sorted(), "out-of-order timestamps");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_storage::AppendOutcome;
-use record::{BatchBuilder, BatchHeader, Compression, LeaderEpoch, Rules};
+use record::{BatchBuilder, BatchHeader, Compression, LeaderEpoch, ProduceRules};
 
 use crate::*;
 
@@ -17,12 +17,12 @@ fn last_batches(log: &Log) -> BTreeMap<i64, (BatchHeader, Vec<u8>)> {
 }
 
 fn append(log: &mut Log, bytes: &[u8]) -> AppendOutcome {
-    let rules = Rules::lenient(Timestamp(1_704_067_300_000));
+    let rules = ProduceRules::lenient(Timestamp(1_704_067_300_000));
     let mut sent = bytes.to_vec();
     // A producer leaves the stamp to the broker.
     sent[..8].fill(0);
     let batch = record::validate(&sent, &rules).unwrap();
-    let mut outcomes = ottla_storage::Outcomes::new();
+    let mut outcomes = ottla_storage::AppendOutcomes::new();
     log.append(&[batch], LeaderEpoch(9), rules.now, &mut outcomes).unwrap();
     outcomes.remove(0)
 }

@@ -18,7 +18,7 @@ fn entries_of_snapshot(bytes: &[u8]) -> (Vec<u8>, BTreeSet<Vec<u8>>) {
 
 #[test]
 fn opening_and_closing_leaves_every_file_as_kafka_wrote_it() {
-    for topic in Expected::load(&golden().join("expected.json")).topics {
+    for topic in ExpectedRecords::load(&golden().join("expected.json")).topics {
         let copy = Copy::of("clean");
         let before = copy.files(&topic.name, "");
         copy.open(&topic.name, LastStop::Clean).close().unwrap();
@@ -85,7 +85,7 @@ fn entries_but_coordinator(bytes: &[u8]) -> BTreeSet<Vec<u8>> {
 /// writes it to a snapshot.
 #[test]
 fn producers_made_again_from_the_batches_are_kafkas() {
-    for topic in Expected::load(&golden().join("expected.json")).topics {
+    for topic in ExpectedRecords::load(&golden().join("expected.json")).topics {
         let copy = Copy::of("clean");
         let kafkas = copy.files(&topic.name, ".snapshot");
         for (name, _) in &kafkas {

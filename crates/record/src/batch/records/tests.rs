@@ -5,12 +5,12 @@ use crate::test_batches::{OwnedRecord, any_codec, any_records, build, three_reco
 use crate::{Batch, BatchBuilder, Compression};
 
 /// Reads `body` as the only record of a batch. Returns the violation of the format, if there is one.
-fn read_one(body: &[u8]) -> Result<(), Malformed> {
+fn read_one(body: &[u8]) -> Result<(), MalformedRecord> {
     let mut builder = BatchBuilder::new(Compression::None);
     let bytes = with_body(&builder.append(Timestamp(0), None, None, &[]).clone().build(), body);
     let mut scratch = Vec::new();
     let batch = Batch::parse(&bytes).unwrap();
-    let mut records = batch.records(&Limits::default(), &mut scratch).unwrap();
+    let mut records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap();
     let first = records.next().unwrap();
     assert_eq!(records.next(), None);
     match first {
@@ -22,7 +22,7 @@ fn read_one(body: &[u8]) -> Result<(), Malformed> {
 
 #[test]
 fn malformed_records() {
-    use Malformed::*;
+    use MalformedRecord::*;
     // length | attributes | timestamp delta | offset delta | key length | value length | header count ...
     for (body, expected) in [
         (&[12, 0, 0, 0, 1, 1, 0][..], Ok(())),
@@ -54,7 +54,7 @@ fn malformed_records() {
 
 fn offsets_and_times(bytes: &[u8]) -> Vec<(i64, i64)> {
     let mut scratch = Vec::new();
-    let records = Batch::parse(bytes).unwrap().records(&Limits::default(), &mut scratch).unwrap();
+    let records = Batch::parse(bytes).unwrap().records(&DecompressionLimits::default(), &mut scratch).unwrap();
     records.map(|record| record.map(|it| (it.offset.0, it.timestamp.0)).unwrap()).collect()
 }
 
@@ -89,7 +89,11 @@ fn iteration_is_bounded_by_count_and_by_bytes() {
         let bytes = with_header(&bytes, |header| header.record_count = record_count);
         let mut scratch = Vec::new();
         let batch = Batch::parse(&bytes).unwrap();
-        batch.records(&Limits::default(), &mut scratch).unwrap().map(|record| record.is_ok()).collect::<Vec<_>>()
+        batch
+            .records(&DecompressionLimits::default(), &mut scratch)
+            .unwrap()
+            .map(|record| record.is_ok())
+            .collect::<Vec<_>>()
     };
     assert_eq!(count(i32::MIN), []);
     assert_eq!(count(0), []);
@@ -102,13 +106,13 @@ fn iteration_is_bounded_by_count_and_by_bytes() {
 fn unknown_codec_is_an_error() {
     let bytes = with_header(&three_records(Compression::None), |header| header.attributes.0 |= 6);
     let mut scratch = Vec::new();
-    let result = Batch::parse(&bytes).unwrap().records(&Limits::default(), &mut scratch).map(|_| ());
+    let result = Batch::parse(&bytes).unwrap().records(&DecompressionLimits::default(), &mut scratch).map(|_| ());
     assert_eq!(result, Err(RecordError::UnknownCodec { id: 6 }));
 }
 
 fn read_all(bytes: &[u8]) -> Vec<OwnedRecord> {
     let mut scratch = Vec::new();
-    let records = Batch::parse(bytes).unwrap().records(&Limits::default(), &mut scratch).unwrap();
+    let records = Batch::parse(bytes).unwrap().records(&DecompressionLimits::default(), &mut scratch).unwrap();
     records
         .map(|record| {
             let record = record.unwrap();
@@ -146,7 +150,7 @@ proptest! {
         }
         if let Ok(batch) = Batch::parse(&bytes) {
             let mut scratch = Vec::new();
-            let limits = Limits { max_decompressed_bytes: 4 << 20, ..Limits::default() };
+            let limits = DecompressionLimits { max_decompressed_bytes: 4 << 20, ..DecompressionLimits::default() };
             if let Ok(records) = batch.records(&limits, &mut scratch) {
                 let read = records.inspect(|it| { it.iter().for_each(|it| it.headers.for_each(drop)) }).count();
                 prop_assert!(read <= batch.header().record_count.max(0) as usize);

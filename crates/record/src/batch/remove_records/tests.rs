@@ -8,7 +8,8 @@ use super::*;
 use crate::test_batches::{OwnedRecord, any_codec, any_records, build, three_records, with_header};
 use crate::{Header, Offset, Record};
 
-const LIMITS: Limits = Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 0 };
+const LIMITS: DecompressionLimits =
+    DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 0 };
 
 fn owned(record: &Record<'_>) -> (i64, OwnedRecord) {
     let header = |Header { key, value }: Header<'_>| (key.to_vec(), value.map(<[u8]>::to_vec));
@@ -29,7 +30,7 @@ fn records_of(bytes: &[u8]) -> Vec<(i64, OwnedRecord)> {
 
 fn rebuild(bytes: &[u8], keeps: &[bool], delete_horizon: Option<Timestamp>) -> Vec<u8> {
     let (batch, mut scratch) = (Batch::parse(bytes).unwrap(), Vec::new());
-    StoredRecords::open(&batch, &LIMITS, &mut scratch).unwrap().rebuild(keeps, delete_horizon).unwrap()
+    StoredRecords::decompress(&batch, &LIMITS, &mut scratch).unwrap().rebuild(keeps, delete_horizon).unwrap()
 }
 
 proptest! {
@@ -77,7 +78,7 @@ fn a_batch_without_records_keeps_its_offsets_and_sequence_numbers() {
             (before.partition_leader_epoch, Timestamp(1002))
         );
         assert!(
-            StoredRecords::open(&Batch::parse(&emptied).unwrap(), &LIMITS, &mut Vec::new())
+            StoredRecords::decompress(&Batch::parse(&emptied).unwrap(), &LIMITS, &mut Vec::new())
                 .unwrap()
                 .iter()
                 .next()

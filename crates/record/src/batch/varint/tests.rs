@@ -2,15 +2,15 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn varint(bytes: &[u8]) -> Result<i32, Malformed> {
-    let mut cursor = Cursor::new(bytes);
+fn varint(bytes: &[u8]) -> Result<i32, MalformedRecord> {
+    let mut cursor = ByteCursor::new(bytes);
     let value = cursor.varint()?;
     assert!(cursor.is_empty());
     Ok(value)
 }
 
-fn varlong(bytes: &[u8]) -> Result<i64, Malformed> {
-    let mut cursor = Cursor::new(bytes);
+fn varlong(bytes: &[u8]) -> Result<i64, MalformedRecord> {
+    let mut cursor = ByteCursor::new(bytes);
     let value = cursor.varlong()?;
     assert!(cursor.is_empty());
     Ok(value)
@@ -45,21 +45,21 @@ fn known_encodings() {
 #[test]
 fn too_wide_varints_are_rejected() {
     for fifth in [0x10, 0x1F, 0x7F, 0x80, 0xFF] {
-        assert_eq!(varint(&[0x80, 0x80, 0x80, 0x80, fifth]), Err(Malformed::Varint), "{fifth:#x}");
+        assert_eq!(varint(&[0x80, 0x80, 0x80, 0x80, fifth]), Err(MalformedRecord::Varint), "{fifth:#x}");
     }
-    assert_eq!(varint(&[0x80, 0x80, 0x80, 0x80, 0x80, 0x01]), Err(Malformed::Varint));
+    assert_eq!(varint(&[0x80, 0x80, 0x80, 0x80, 0x80, 0x01]), Err(MalformedRecord::Varint));
     for tenth in [0x02, 0x7F, 0x80, 0x81] {
-        assert_eq!(varlong(&[&[0x80; 9][..], &[tenth]].concat()), Err(Malformed::Varint), "{tenth:#x}");
+        assert_eq!(varlong(&[&[0x80; 9][..], &[tenth]].concat()), Err(MalformedRecord::Varint), "{tenth:#x}");
     }
 }
 
 #[test]
 fn truncated_varints_are_rejected() {
     for len in 0..5 {
-        assert_eq!(varint(&[0xFF; 4][..len.min(4)]), Err(Malformed::Truncated));
+        assert_eq!(varint(&[0xFF; 4][..len.min(4)]), Err(MalformedRecord::Truncated));
     }
     for len in 0..10 {
-        assert_eq!(varlong(&[0xFF; 9][..len.min(9)]), Err(Malformed::Truncated));
+        assert_eq!(varlong(&[0xFF; 9][..len.min(9)]), Err(MalformedRecord::Truncated));
     }
 }
 

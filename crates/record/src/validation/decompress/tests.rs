@@ -1,35 +1,35 @@
 use super::*;
 use crate::test_batches::{three_records, with_header};
-use crate::validation::produced_batch;
-use crate::{Encoding, HEADER_LEN, STAMP_LEN, Timestamp};
+use crate::validate;
+use crate::{CompressionSetting, HEADER_LEN, STAMP_LEN, Timestamp};
 
 const CODECS: [Compression; 4] = [Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
 
-fn rules() -> Rules {
-    Rules::lenient(Timestamp(2_000))
+fn rules() -> ProduceRules {
+    ProduceRules::lenient(Timestamp(2_000))
 }
 
-fn must_open(codec: Compression, rules: &Rules, change: impl FnOnce(&mut BatchHeader)) -> bool {
+fn must_open(codec: Compression, rules: &ProduceRules, change: impl FnOnce(&mut BatchHeader)) -> bool {
     let bytes = with_header(&three_records(codec), change);
     rules.must_open(validate(&bytes, rules).unwrap().header())
 }
 
 #[test]
 fn only_batches_with_insufficient_headers_must_be_opened() {
-    let unknown = Rules { headers_are_right: false, ..rules() };
-    let appended = Rules { timestamp_type: TimestampType::LogAppendTime, ..unknown.clone() };
-    let keyed = Rules { keys_required: true, ..appended.clone() };
-    let bounded = Rules { timestamp_before_max_ms: 10_000, ..rules() };
-    let early = Rules { timestamp_after_max_ms: -999, ..rules() };
+    let unknown = ProduceRules { headers_are_right: false, ..rules() };
+    let appended = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..unknown.clone() };
+    let keyed = ProduceRules { keys_required: true, ..appended.clone() };
+    let bounded = ProduceRules { timestamp_before_max_ms: 10_000, ..rules() };
+    let early = ProduceRules { timestamp_after_max_ms: -999, ..rules() };
     for codec in CODECS {
-        let opens = |rules: &Rules| must_open(codec, rules, |_| {});
-        assert!(!opens(&rules()), "the producer writes right headers");
-        assert!(opens(&unknown) && opens(&keyed));
-        assert!(!opens(&appended), "nobody reads the producer's times");
-        assert!(opens(&bounded), "the header does not have the earliest time");
-        assert!(opens(&early), "the record at fault has to be found");
-        assert!(!opens(&Rules { encoding: Some(Encoding::of(codec)), ..rules() }));
-        assert!(opens(&Rules { encoding: Some(Encoding::of(Compression::None)), ..rules() }));
+        let decompresses = |rules: &ProduceRules| must_open(codec, rules, |_| {});
+        assert!(!decompresses(&rules()), "the producer writes right headers");
+        assert!(decompresses(&unknown) && decompresses(&keyed));
+        assert!(!decompresses(&appended), "nobody reads the producer's times");
+        assert!(decompresses(&bounded), "the header does not have the earliest time");
+        assert!(decompresses(&early), "the record at fault has to be found");
+        assert!(!decompresses(&ProduceRules { encoding: Some(CompressionSetting::of(codec)), ..rules() }));
+        assert!(decompresses(&ProduceRules { encoding: Some(CompressionSetting::of(Compression::None)), ..rules() }));
         for wrong in [-1, 0, 999] {
             assert!(must_open(codec, &rules(), |header| header.max_timestamp = Timestamp(wrong)), "{wrong}");
         }
@@ -47,7 +47,7 @@ fn only_the_header_of_an_opened_batch_changes() {
         for (bytes, has_new_header) in [(&right, false), (&wrong, true)] {
             let mut batch = validate(bytes, &rules()).unwrap();
             let mut left = 1_000;
-            open(&mut batch, &rules(), &mut left).unwrap();
+            decompress_and_check(&mut batch, &rules(), &mut left).unwrap();
             assert_eq!(batch.after_stamp().concat(), right[STAMP_LEN..], "{codec}");
             assert_eq!(batch.after_stamp()[0].len() == HEADER_LEN - STAMP_LEN, has_new_header);
             assert_eq!(left, 1_000 - (three_records(Compression::None).len() - HEADER_LEN));

@@ -4,30 +4,30 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 
 use super::*;
-use crate::batch::malformed_record::Malformed;
-use crate::batch::records::Fields;
+use crate::batch::malformed_record::MalformedRecord;
+use crate::batch::records::RecordFields;
 use crate::test_batches::{OwnedRecord, any_records, build, with_body};
 use crate::validation::record_checks::CheckedFields;
-use crate::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, Invalid, Rules, Timestamp};
+use crate::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, InvalidBatch, ProduceRules, Timestamp};
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 /// Checks a batch record by record without the fast check, whose result must be the same.
-fn check_slowly(batch: &[u8], rules: &Rules) -> Result<Timestamp, Invalid> {
+fn check_slowly(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
     let mut checks = RecordChecks::new(&header, rules);
-    let mut cursor = Cursor::new(&batch[HEADER_LEN..]);
+    let mut cursor = ByteCursor::new(&batch[HEADER_LEN..]);
     for index in 0..header.record_count {
-        let fields = Fields::read(&mut cursor).map_err(|reason| Invalid::Record { index, reason })?;
+        let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
         checks.add(index, &CheckedFields::of(&fields))?;
     }
     if !cursor.is_empty() {
-        return Err(Invalid::Record { index: header.record_count - 1, reason: Malformed::TrailingBytes });
+        return Err(InvalidBatch::Record { index: header.record_count - 1, reason: MalformedRecord::TrailingBytes });
     }
     checks.finish()
 }
 
-fn check(batch: &[u8], rules: &Rules) -> Result<Timestamp, Invalid> {
+fn check(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
     crate::validation::record_scan::walk(&header, &batch[HEADER_LEN..], rules)
 }
@@ -35,8 +35,8 @@ fn check(batch: &[u8], rules: &Rules) -> Result<Timestamp, Invalid> {
 /// Returns the number of records in `batch` that the fast check leaves to the slow one.
 fn unchecked(batch: &[u8]) -> i32 {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
-    let mut checks = RecordChecks::new(&header, &Rules::lenient(NOW));
-    let rest = Unchecked { index: 0, bytes: &batch[HEADER_LEN..] };
+    let mut checks = RecordChecks::new(&header, &ProduceRules::lenient(NOW));
+    let rest = UncheckedRecords { index: 0, bytes: &batch[HEADER_LEN..] };
     header.record_count - check_fast(&mut checks, rest, header.record_count).index
 }
 
@@ -75,7 +75,7 @@ proptest! {
             batch[at] ^= bits;
         }
         let bound = if is_strict { 1 } else { i64::MAX };
-        let rules = Rules { keys_required, timestamp_before_max_ms: bound, timestamp_after_max_ms: bound, ..Rules::lenient(NOW) };
+        let rules = ProduceRules { keys_required, timestamp_before_max_ms: bound, timestamp_after_max_ms: bound, ..ProduceRules::lenient(NOW) };
         prop_assert_eq!(check(&batch, &rules), check_slowly(&batch, &rules));
     }
 }
@@ -87,15 +87,15 @@ fn a_wrong_offset_delta_is_found_anywhere_in_a_long_batch() {
     let mut builder = BatchBuilder::new(Compression::None);
     (0..9_000).for_each(|_| _ = builder.append(NOW, None, Some(b"value"), &[]));
     let mut batch = builder.build();
-    assert_eq!(check(&batch, &Rules::lenient(NOW)), Ok(NOW));
+    assert_eq!(check(&batch, &ProduceRules::lenient(NOW)), Ok(NOW));
     let mut start = HEADER_LEN;
     for index in 0..9_000 {
         if !(200..8_000).contains(&index) {
             // Length, attributes and timestamp delta have a byte each.
             batch[start + 3] ^= 2;
-            let result = check(&batch, &Rules::lenient(NOW));
+            let result = check(&batch, &ProduceRules::lenient(NOW));
             assert!(
-                matches!(result, Err(Invalid::OffsetDelta { index: found, .. }) if found == index),
+                matches!(result, Err(InvalidBatch::OffsetDelta { index: found, .. }) if found == index),
                 "{index}: {result:?}"
             );
             batch[start + 3] ^= 2;
@@ -117,7 +117,7 @@ fn headers_get_the_same_checks() {
         // Attributes, timestamp delta, offset delta, a null key and a value of 20 bytes.
         let fields = [&[0, 0, 0, 1, 40], &[b'v'; 20][..], headers].concat();
         let batch = with_body(&batch, &[&[2 * fields.len() as u8], &fields[..]].concat());
-        let rules = Rules::lenient(NOW);
+        let rules = ProduceRules::lenient(NOW);
         assert_eq!(check(&batch, &rules), check_slowly(&batch, &rules), "{headers:?}");
     }
 }

@@ -2,11 +2,11 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::test_batches::{
-    any_codec, any_records, build, three_records, validate_and_open, with_body, with_crc, with_header,
+    any_codec, any_records, build, three_records, validate_fully, with_body, with_crc, with_header,
 };
-use crate::{BatchBuilder, InvalidKind, LeaderEpoch, Malformed};
+use crate::{BatchBuilder, InvalidKind, LeaderEpoch, MalformedRecord};
 
-const RULES: Rules = Rules {
+const RULES: ProduceRules = ProduceRules {
     max_message_bytes: 1 << 20,
     max_segment_bytes: 1 << 20,
     now: Timestamp(1_010),
@@ -18,11 +18,11 @@ const RULES: Rules = Rules {
     headers_are_right: false,
 };
 
-fn verdict(records: &[u8]) -> Result<(), Invalid> {
-    validate_and_open(records, &RULES).map(|_| ())
+fn verdict(records: &[u8]) -> Result<(), InvalidBatch> {
+    validate_fully(records, &RULES).map(|_| ())
 }
 
-fn verdict_with(change: impl FnOnce(&mut BatchHeader)) -> Result<(), Invalid> {
+fn verdict_with(change: impl FnOnce(&mut BatchHeader)) -> Result<(), InvalidBatch> {
     verdict(&with_header(&three_records(Compression::None), change))
 }
 
@@ -41,13 +41,13 @@ fn good_batches_pass_as_they_are() {
 fn there_must_be_one_whole_batch() {
     let one = three_records(Compression::None);
     for present in 0..one.len() {
-        assert_eq!(verdict(&one[..present]), Err(Invalid::NoBatch), "{present} bytes");
+        assert_eq!(verdict(&one[..present]), Err(InvalidBatch::NoBatch), "{present} bytes");
     }
-    assert_eq!(verdict_with(|header| header.batch_length += 1), Err(Invalid::NoBatch));
-    assert_eq!(verdict_with(|header| header.batch_length = i32::MAX), Err(Invalid::NoBatch));
-    assert_eq!(verdict(&[&one[..], &one].concat()), Err(Invalid::MoreThanOneBatch));
-    assert_eq!(verdict(&[&one[..], &one[..17]].concat()), Err(Invalid::MoreThanOneBatch));
-    assert_eq!(verdict(&[&one[..], &[0; 17]].concat()), Err(Invalid::AfterBatch));
+    assert_eq!(verdict_with(|header| header.batch_length += 1), Err(InvalidBatch::NoBatch));
+    assert_eq!(verdict_with(|header| header.batch_length = i32::MAX), Err(InvalidBatch::NoBatch));
+    assert_eq!(verdict(&[&one[..], &one].concat()), Err(InvalidBatch::MoreThanOneBatch));
+    assert_eq!(verdict(&[&one[..], &one[..17]].concat()), Err(InvalidBatch::MoreThanOneBatch));
+    assert_eq!(verdict(&[&one[..], &[0; 17]].concat()), Err(InvalidBatch::AfterBatch));
 }
 
 #[test]
@@ -62,20 +62,20 @@ fn few_trailing_bytes_are_ignored() {
 #[test]
 fn format_must_be_v2() {
     for magic in [0, 1] {
-        assert_eq!(verdict_with(|header| header.magic = magic), Err(Invalid::OldMagic { magic }));
+        assert_eq!(verdict_with(|header| header.magic = magic), Err(InvalidBatch::OldMagic { magic }));
     }
     for magic in [i8::MIN, -1, 3, i8::MAX] {
-        assert_eq!(verdict_with(|header| header.magic = magic), Err(Invalid::UnknownMagic { magic }));
+        assert_eq!(verdict_with(|header| header.magic = magic), Err(InvalidBatch::UnknownMagic { magic }));
     }
     for batch_length in [i32::MIN, -1, 0, 13] {
-        let expected = Err(Invalid::BatchLength { batch_length });
+        let expected = Err(InvalidBatch::BatchLength { batch_length });
         assert_eq!(verdict_with(|header| header.batch_length = batch_length), expected);
     }
     // These lengths suffice for the oldest format, but not for v2.
     for batch_length in [14, 48] {
         let bytes = with_header(&three_records(Compression::None), |header| header.batch_length = batch_length);
         let alone = &bytes[..12 + batch_length as usize];
-        assert_eq!(verdict(alone), Err(Invalid::NoHeader { batch_length }));
+        assert_eq!(verdict(alone), Err(InvalidBatch::NoHeader { batch_length }));
     }
 }
 
@@ -83,12 +83,21 @@ fn format_must_be_v2() {
 fn size_and_offset_are_limited() {
     let bytes = three_records(Compression::None);
     let (size, max) = (bytes.len(), bytes.len() as u32 - 1);
-    let check = |rules: Rules| validate(&bytes, &rules).map(|_| ());
-    assert_eq!(check(Rules { max_message_bytes: max, ..RULES }), Err(Invalid::MessageTooLarge { size, max }));
-    assert_eq!(check(Rules { max_segment_bytes: max, ..RULES }), Err(Invalid::RecordListTooLarge { size, max }));
-    assert_eq!(check(Rules { max_message_bytes: max + 1, max_segment_bytes: max + 1, ..RULES }), Ok(()));
+    let check = |rules: ProduceRules| validate(&bytes, &rules).map(|_| ());
+    assert_eq!(
+        check(ProduceRules { max_message_bytes: max, ..RULES }),
+        Err(InvalidBatch::MessageTooLarge { size, max })
+    );
+    assert_eq!(
+        check(ProduceRules { max_segment_bytes: max, ..RULES }),
+        Err(InvalidBatch::RecordListTooLarge { size, max })
+    );
+    assert_eq!(check(ProduceRules { max_message_bytes: max + 1, max_segment_bytes: max + 1, ..RULES }), Ok(()));
     for base_offset in [Offset(1), Offset(-1), Offset(i64::MAX)] {
-        assert_eq!(verdict_with(|header| header.base_offset = base_offset), Err(Invalid::BaseOffset { base_offset }));
+        assert_eq!(
+            verdict_with(|header| header.base_offset = base_offset),
+            Err(InvalidBatch::BaseOffset { base_offset })
+        );
     }
 }
 
@@ -101,28 +110,28 @@ fn counts_must_agree() {
         })
     };
     assert_eq!(counts(2, 3), Ok(()));
-    assert_eq!(counts(-1, 0), Err(Invalid::LastOffsetDelta { last_offset_delta: -1 }));
-    assert_eq!(counts(0, 0), Err(Invalid::RecordCount { record_count: 0 }));
-    assert_eq!(counts(i32::MAX, i32::MIN), Err(Invalid::RecordCount { record_count: i32::MIN }));
-    assert_eq!(counts(3, 3), Err(Invalid::OffsetRange { last_offset_delta: 3, record_count: 3 }));
-    assert_eq!(counts(1, 3), Err(Invalid::OffsetRange { last_offset_delta: 1, record_count: 3 }));
-    assert_eq!(counts(1, 2), Err(Invalid::Record { index: 1, reason: Malformed::TrailingBytes }));
-    assert_eq!(counts(3, 4), Err(Invalid::Record { index: 3, reason: Malformed::Truncated }));
+    assert_eq!(counts(-1, 0), Err(InvalidBatch::LastOffsetDelta { last_offset_delta: -1 }));
+    assert_eq!(counts(0, 0), Err(InvalidBatch::RecordCount { record_count: 0 }));
+    assert_eq!(counts(i32::MAX, i32::MIN), Err(InvalidBatch::RecordCount { record_count: i32::MIN }));
+    assert_eq!(counts(3, 3), Err(InvalidBatch::OffsetRange { last_offset_delta: 3, record_count: 3 }));
+    assert_eq!(counts(1, 3), Err(InvalidBatch::OffsetRange { last_offset_delta: 1, record_count: 3 }));
+    assert_eq!(counts(1, 2), Err(InvalidBatch::Record { index: 1, reason: MalformedRecord::TrailingBytes }));
+    assert_eq!(counts(3, 4), Err(InvalidBatch::Record { index: 3, reason: MalformedRecord::Truncated }));
 }
 
 #[test]
 fn only_brokers_set_some_fields() {
     for id in [5, 6, 7] {
-        assert_eq!(verdict_with(|header| header.attributes.0 |= i16::from(id)), Err(Invalid::UnknownCodec { id }));
+        assert_eq!(verdict_with(|header| header.attributes.0 |= i16::from(id)), Err(InvalidBatch::UnknownCodec { id }));
     }
-    let appended = Rules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
+    let appended = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
     let claimed = with_header(&three_records(Compression::None), |header| header.attributes.0 |= 0x08);
-    assert_eq!(validate(&claimed, &appended).map(|_| ()), Err(Invalid::LogAppendTime));
+    assert_eq!(validate(&claimed, &appended).map(|_| ()), Err(InvalidBatch::LogAppendTime));
     let timeless = with_header(&claimed, |header| header.max_timestamp = Timestamp::NONE);
-    assert_eq!(verdict(&timeless), Err(Invalid::LogAppendTime));
+    assert_eq!(verdict(&timeless), Err(InvalidBatch::LogAppendTime));
     assert_eq!(verdict_with(|header| header.attributes.0 |= 0x10), Ok(()));
-    assert_eq!(verdict_with(|header| header.attributes.0 |= 0x20), Err(Invalid::Control));
-    assert_eq!(verdict_with(|header| header.attributes.0 |= 0x40), Err(Invalid::DeleteHorizon));
+    assert_eq!(verdict_with(|header| header.attributes.0 |= 0x20), Err(InvalidBatch::Control));
+    assert_eq!(verdict_with(|header| header.attributes.0 |= 0x40), Err(InvalidBatch::DeleteHorizon));
     let epoch = LeaderEpoch(12_345);
     assert_eq!(verdict_with(|header| header.partition_leader_epoch = epoch), Ok(()));
 }
@@ -137,10 +146,10 @@ fn idempotent_batches_have_sequences() {
     };
     assert_eq!(sequence(-1, -1), Ok(()));
     assert_eq!(sequence(0, i32::MAX), Ok(()));
-    assert_eq!(sequence(0, -1), Err(Invalid::Sequence { producer_id: ProducerId(0), base_sequence: -1 }));
+    assert_eq!(sequence(0, -1), Err(InvalidBatch::Sequence { producer_id: ProducerId(0), base_sequence: -1 }));
 }
 
-fn at_times(codec: Compression, timestamps: &[i64]) -> Result<(), Invalid> {
+fn at_times(codec: Compression, timestamps: &[i64]) -> Result<(), InvalidBatch> {
     let mut builder = BatchBuilder::new(codec);
     for timestamp in timestamps {
         builder.append(Timestamp(*timestamp), None, None, &[]);
@@ -151,7 +160,8 @@ fn at_times(codec: Compression, timestamps: &[i64]) -> Result<(), Invalid> {
 #[test]
 fn timestamps_must_be_near() {
     let (min, max) = (Timestamp(10), Timestamp(1_060));
-    let refused = |index, timestamp| Err(Invalid::RecordTimestamp { index, timestamp: Timestamp(timestamp), min, max });
+    let refused =
+        |index, timestamp| Err(InvalidBatch::RecordTimestamp { index, timestamp: Timestamp(timestamp), min, max });
     for codec in Compression::ALL {
         assert_eq!(at_times(codec, &[10, 1_060, 500]), Ok(()));
         assert_eq!(at_times(codec, &[9]), refused(0, 9));
@@ -175,13 +185,13 @@ fn timestamps_in_the_header_have_no_bounds() {
         }
         let built = builder.build();
         // Relative to 900, the timestamps are 900 and 1899. The rules allow the second one.
-        let later = Rules { timestamp_after_max_ms: 1_000, timestamp_before_max_ms: 200, ..RULES };
+        let later = ProduceRules { timestamp_after_max_ms: 1_000, timestamp_before_max_ms: 200, ..RULES };
         for max_timestamp in [0, 7, i64::MAX] {
             let bytes = with_header(&built, |header| {
                 (header.base_timestamp, header.max_timestamp) = (Timestamp(900), Timestamp(max_timestamp));
             });
             assert_eq!(
-                validate_and_open(&bytes, &later).map(|batch| batch.header().max_timestamp),
+                validate_fully(&bytes, &later).map(|batch| batch.header().max_timestamp),
                 Ok(Timestamp(1_899)),
                 "{codec}"
             );
@@ -191,8 +201,8 @@ fn timestamps_in_the_header_have_no_bounds() {
 
 #[test]
 fn limits_of_time_do_not_overflow() {
-    let forever = Rules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
-    let early = Rules { now: Timestamp(-1_000), ..forever.clone() };
+    let forever = ProduceRules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
+    let early = ProduceRules { now: Timestamp(-1_000), ..forever.clone() };
     for rules in [forever, early] {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.append(Timestamp(i64::MAX), None, None, &[]);
@@ -206,7 +216,7 @@ fn a_wrong_max_timestamp_is_mended() {
         let right = three_records(codec);
         for stated in [Timestamp(1_001), Timestamp(1_003), Timestamp(-1)] {
             let wrong = with_header(&right, |header| header.max_timestamp = stated);
-            let produced = validate_and_open(&wrong, &RULES).unwrap();
+            let produced = validate_fully(&wrong, &RULES).unwrap();
             assert_eq!(produced.header().max_timestamp, Timestamp(1_002));
             assert_eq!(produced.after_stamp().concat(), right[STAMP_LEN..], "{codec}");
         }
@@ -241,24 +251,24 @@ fn records_are_walked() {
             header.max_timestamp = header.base_timestamp;
         }))
     };
-    let malformed = |index, reason| Err(Invalid::Record { index, reason });
+    let malformed = |index, reason| Err(InvalidBatch::Record { index, reason });
     assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 0]), Ok(()));
     assert_eq!(walked(2, &[12, 0, 0, 0, 1, 1, 0, 12, 0, 0, 2, 1, 1, 0]), Ok(()));
     assert_eq!(
         walked(2, &[12, 0, 0, 0, 1, 1, 0, 12, 0, 0, 0, 1, 1, 0]),
-        Err(Invalid::OffsetDelta { index: 1, offset_delta: 0 })
+        Err(InvalidBatch::OffsetDelta { index: 1, offset_delta: 0 })
     );
-    assert_eq!(walked(1, &[12, 0, 0, 3, 1, 1, 0]), Err(Invalid::OffsetDelta { index: 0, offset_delta: -2 }));
-    assert_eq!(walked(1, &[]), malformed(0, Malformed::Truncated));
-    assert_eq!(walked(1, &[14, 0, 0, 0, 1, 1, 0]), malformed(0, Malformed::Truncated));
-    assert_eq!(walked(1, &[14, 0, 0, 0, 1, 1, 0, 0]), malformed(0, Malformed::TrailingBytes));
-    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 0, 0]), malformed(0, Malformed::TrailingBytes));
-    assert_eq!(walked(2, &[12, 0, 0, 0, 1, 1, 0]), malformed(1, Malformed::Truncated));
-    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 1]), malformed(0, Malformed::HeaderCount));
-    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 2]), malformed(0, Malformed::HeaderCount));
-    assert_eq!(walked(1, &[16, 0, 0, 0, 1, 1, 2, 3, 1]), malformed(0, Malformed::NegativeLength));
-    assert_eq!(walked(1, &[16, 0, 0, 0, 1, 1, 2, 1, 1]), malformed(0, Malformed::NegativeLength));
-    assert_eq!(walked(i32::MAX, &[12, 0, 0, 0, 1, 1, 0]), malformed(1, Malformed::Truncated));
+    assert_eq!(walked(1, &[12, 0, 0, 3, 1, 1, 0]), Err(InvalidBatch::OffsetDelta { index: 0, offset_delta: -2 }));
+    assert_eq!(walked(1, &[]), malformed(0, MalformedRecord::Truncated));
+    assert_eq!(walked(1, &[14, 0, 0, 0, 1, 1, 0]), malformed(0, MalformedRecord::Truncated));
+    assert_eq!(walked(1, &[14, 0, 0, 0, 1, 1, 0, 0]), malformed(0, MalformedRecord::TrailingBytes));
+    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 0, 0]), malformed(0, MalformedRecord::TrailingBytes));
+    assert_eq!(walked(2, &[12, 0, 0, 0, 1, 1, 0]), malformed(1, MalformedRecord::Truncated));
+    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 1]), malformed(0, MalformedRecord::HeaderCount));
+    assert_eq!(walked(1, &[12, 0, 0, 0, 1, 1, 2]), malformed(0, MalformedRecord::HeaderCount));
+    assert_eq!(walked(1, &[16, 0, 0, 0, 1, 1, 2, 3, 1]), malformed(0, MalformedRecord::NegativeLength));
+    assert_eq!(walked(1, &[16, 0, 0, 0, 1, 1, 2, 1, 1]), malformed(0, MalformedRecord::NegativeLength));
+    assert_eq!(walked(i32::MAX, &[12, 0, 0, 0, 1, 1, 0]), malformed(1, MalformedRecord::Truncated));
 }
 
 /// A batch with many errors is rejected for the one that Apache Kafka reports first. Each time that error is corrected, the next
@@ -274,11 +284,11 @@ fn errors_are_reported_in_kafkas_order() {
     });
     let mut bytes = wrong.clone();
     bytes[30] ^= 1;
-    let rules = Rules { max_message_bytes: 1, max_segment_bytes: 1, ..RULES };
+    let rules = ProduceRules { max_message_bytes: 1, max_segment_bytes: 1, ..RULES };
     let mut seen = vec![name(&bytes, &rules)];
     bytes[7] = 0;
     seen.push(name(&bytes, &rules));
-    let rules = Rules { max_message_bytes: RULES.max_message_bytes, ..rules };
+    let rules = ProduceRules { max_message_bytes: RULES.max_message_bytes, ..rules };
     seen.push(name(&bytes, &rules));
     let mends: [fn(&mut BatchHeader); 8] = [
         |header| header.base_offset = Offset(0),
@@ -314,8 +324,8 @@ fn errors_are_reported_in_kafkas_order() {
     assert_eq!(seen, expected);
 }
 
-/// Returns the name of the [`Invalid`] variant for which the batch is rejected.
-fn name(bytes: &[u8], rules: &Rules) -> String {
+/// Returns the name of the [`InvalidBatch`] variant for which the batch is rejected.
+fn name(bytes: &[u8], rules: &ProduceRules) -> String {
     let text = format!("{:?}", validate(bytes, rules).unwrap_err());
     text.split([' ', '{']).next().unwrap_or_default().to_owned()
 }
@@ -325,21 +335,21 @@ fn kinds_are_kafkas_errors() {
     let index = 4;
     let (min, max, timestamp) = (Timestamp(0), Timestamp(0), Timestamp(0));
     for (invalid, kind) in [
-        (Invalid::NoBatch, InvalidKind::InvalidRecord),
-        (Invalid::OldMagic { magic: 1 }, InvalidKind::InvalidRecord),
-        (Invalid::UnknownMagic { magic: 3 }, InvalidKind::CorruptMessage),
-        (Invalid::BatchLength { batch_length: 1 }, InvalidKind::CorruptMessage),
-        (Invalid::NoHeader { batch_length: 48 }, InvalidKind::CorruptMessage),
-        (Invalid::AfterBatch, InvalidKind::CorruptMessage),
-        (Invalid::Checksum { stored: 1, computed: 2 }, InvalidKind::CorruptMessage),
-        (Invalid::MessageTooLarge { size: 2, max: 1 }, InvalidKind::MessageTooLarge),
-        (Invalid::RecordListTooLarge { size: 2, max: 1 }, InvalidKind::RecordListTooLarge),
-        (Invalid::UnknownCodec { id: 5 }, InvalidKind::InvalidRecord),
-        (Invalid::LogAppendTime, InvalidKind::InvalidTimestamp),
-        (Invalid::NoKey { index }, InvalidKind::InvalidRecord),
-        (Invalid::RecordTimestamp { index, timestamp, min, max }, InvalidKind::InvalidTimestamp),
-        (Invalid::Record { index, reason: Malformed::Varint }, InvalidKind::InvalidRecord),
-        (Invalid::OffsetDelta { index, offset_delta: 1 }, InvalidKind::InvalidRecord),
+        (InvalidBatch::NoBatch, InvalidKind::InvalidRecord),
+        (InvalidBatch::OldMagic { magic: 1 }, InvalidKind::InvalidRecord),
+        (InvalidBatch::UnknownMagic { magic: 3 }, InvalidKind::CorruptMessage),
+        (InvalidBatch::BatchLength { batch_length: 1 }, InvalidKind::CorruptMessage),
+        (InvalidBatch::NoHeader { batch_length: 48 }, InvalidKind::CorruptMessage),
+        (InvalidBatch::AfterBatch, InvalidKind::CorruptMessage),
+        (InvalidBatch::Checksum { stored: 1, computed: 2 }, InvalidKind::CorruptMessage),
+        (InvalidBatch::MessageTooLarge { size: 2, max: 1 }, InvalidKind::MessageTooLarge),
+        (InvalidBatch::RecordListTooLarge { size: 2, max: 1 }, InvalidKind::RecordListTooLarge),
+        (InvalidBatch::UnknownCodec { id: 5 }, InvalidKind::InvalidRecord),
+        (InvalidBatch::LogAppendTime, InvalidKind::InvalidTimestamp),
+        (InvalidBatch::NoKey { index }, InvalidKind::InvalidRecord),
+        (InvalidBatch::RecordTimestamp { index, timestamp, min, max }, InvalidKind::InvalidTimestamp),
+        (InvalidBatch::Record { index, reason: MalformedRecord::Varint }, InvalidKind::InvalidRecord),
+        (InvalidBatch::OffsetDelta { index, offset_delta: 1 }, InvalidKind::InvalidRecord),
     ] {
         assert_eq!(invalid.kind(), kind, "{invalid}");
     }
@@ -350,7 +360,7 @@ proptest! {
 
     #[test]
     fn what_is_built_is_valid(codec in any_codec(), records in any_records()) {
-        let forever = Rules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
+        let forever = ProduceRules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
         let mut records = records;
         records.iter_mut().for_each(|record| record.timestamp = record.timestamp.max(-1));
         let bytes = build(codec, &records);
@@ -367,7 +377,7 @@ proptest! {
         let mut bytes = build(codec, &records);
         let at = 17 + at.index(bytes.len() - 17);
         bytes[at] ^= 1u8 << bit;
-        let is_checksum = matches!(verdict(&bytes), Err(Invalid::Checksum { .. }));
+        let is_checksum = matches!(verdict(&bytes), Err(InvalidBatch::Checksum { .. }));
         prop_assert!(is_checksum, "bit {} of byte {}", bit, at);
     }
 
@@ -384,10 +394,10 @@ proptest! {
             bytes[at] = value;
         }
         let bytes = with_crc(bytes);
-        let forever = Rules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
+        let forever = ProduceRules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
         if let Ok(produced) = validate(&bytes, &forever) {
             let mut scratch = Vec::new();
-            let read = crate::Batch::parse(&bytes).unwrap().records(&crate::Limits::default(), &mut scratch).unwrap();
+            let read = crate::Batch::parse(&bytes).unwrap().records(&crate::DecompressionLimits::default(), &mut scratch).unwrap();
             let read: Vec<_> = read.map(|record| record.unwrap()).collect();
             let offsets: Vec<_> = read.iter().map(|record| record.offset.0).collect();
             prop_assert_eq!(offsets, (0..records.len() as i64).collect::<Vec<_>>());

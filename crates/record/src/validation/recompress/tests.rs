@@ -2,18 +2,18 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::batch::Batch;
-use crate::codec::Encoding;
+use crate::codec::CompressionSetting;
 use crate::test_batches::{any_codec, any_records, build, three_records, with_body, with_header};
-use crate::validation::produced_batch;
-use crate::{BatchError, InvalidKind, Malformed, Timestamp, TimestampType};
+use crate::validate;
+use crate::{BatchError, InvalidKind, MalformedRecord, Timestamp, TimestampType};
 
 const MOST: usize = 1 << 24;
 
-fn rules(compression: Compression) -> Rules {
-    Rules { encoding: Some(Encoding::of(compression)), ..Rules::lenient(Timestamp(5_000)) }
+fn rules(compression: Compression) -> ProduceRules {
+    ProduceRules { encoding: Some(CompressionSetting::of(compression)), ..ProduceRules::lenient(Timestamp(5_000)) }
 }
 
-fn recompressed(bytes: &[u8], rules: &Rules) -> Result<Vec<u8>, Invalid> {
+fn recompressed(bytes: &[u8], rules: &ProduceRules) -> Result<Vec<u8>, InvalidBatch> {
     let batch = recompress(&validate(bytes, rules)?, rules, &mut { MOST })?;
     Ok([&bytes[..16], &batch.after_stamp().concat()].concat())
 }
@@ -62,16 +62,16 @@ fn a_bomb_is_an_invalid_record() {
 fn compressed_records_are_walked() {
     let three = three_records(Compression::Lz4);
     let four = with_header(&three, |header| (header.last_offset_delta, header.record_count) = (3, 4));
-    let truncated = Invalid::Record { index: 3, reason: Malformed::Truncated };
+    let truncated = InvalidBatch::Record { index: 3, reason: MalformedRecord::Truncated };
     assert_eq!(recompressed(&four, &rules(Compression::Gzip)), Err(truncated));
-    let late = Rules { timestamp_before_max_ms: 3_999, ..rules(Compression::Gzip) };
+    let late = ProduceRules { timestamp_before_max_ms: 3_999, ..rules(Compression::Gzip) };
     let error = recompressed(&with_header(&three, |header| header.base_timestamp.0 += 1), &late);
     assert!(error.is_ok(), "{error:?}");
     let base = with_header(&three, |header| {
         (header.base_timestamp, header.max_timestamp) = (Timestamp(1_001), Timestamp(2_000))
     });
-    let stricter = Rules { timestamp_after_max_ms: -3_998, ..late };
-    assert!(matches!(recompressed(&base, &stricter), Err(Invalid::RecordTimestamp { index: 1, .. })));
+    let stricter = ProduceRules { timestamp_after_max_ms: -3_998, ..late };
+    assert!(matches!(recompressed(&base, &stricter), Err(InvalidBatch::RecordTimestamp { index: 1, .. })));
 }
 
 #[test]
@@ -79,10 +79,10 @@ fn the_new_batch_must_meet_the_limits() {
     let mut builder = crate::BatchBuilder::new(Compression::Zstd);
     builder.append(Timestamp(1), None, Some(&[7; 10_000]), &[]);
     let small = builder.build();
-    let least = Rules { max_message_bytes: 9_999, ..rules(Compression::None) };
-    assert!(matches!(recompressed(&small, &least), Err(Invalid::MessageTooLarge { max: 9_999, .. })));
-    let least = Rules { max_segment_bytes: 9_999, ..rules(Compression::None) };
-    assert!(matches!(recompressed(&small, &least), Err(Invalid::RecordListTooLarge { max: 9_999, .. })));
+    let least = ProduceRules { max_message_bytes: 9_999, ..rules(Compression::None) };
+    assert!(matches!(recompressed(&small, &least), Err(InvalidBatch::MessageTooLarge { max: 9_999, .. })));
+    let least = ProduceRules { max_segment_bytes: 9_999, ..rules(Compression::None) };
+    assert!(matches!(recompressed(&small, &least), Err(InvalidBatch::RecordListTooLarge { max: 9_999, .. })));
 }
 
 /// A batch that is larger than a segment is accepted if the batch that is stored, compressed with the topic's codec, fits.
@@ -90,7 +90,7 @@ fn the_new_batch_must_meet_the_limits() {
 fn only_the_new_batch_must_fit_into_a_segment() {
     let mut builder = crate::BatchBuilder::new(Compression::None);
     builder.append(Timestamp(1), None, Some(&[7; 10_000]), &[]);
-    let rules = Rules { max_segment_bytes: 9_999, ..rules(Compression::Zstd) };
+    let rules = ProduceRules { max_segment_bytes: 9_999, ..rules(Compression::Zstd) };
     assert!(recompressed(&builder.build(), &rules).is_ok());
 }
 
@@ -100,7 +100,7 @@ fn levels_have_an_effect() {
         (0..60_000u32).flat_map(|n| (n.wrapping_mul(2_654_435_761) % 1_000).to_string().into_bytes()).collect();
     let len = |compression, level| {
         let mut out = Vec::new();
-        Encoding { compression, level: Some(level) }.compress(&text, &mut out);
+        CompressionSetting { compression, level: Some(level) }.compress(&text, &mut out);
         out.len()
     };
     assert!(len(Compression::Gzip, 9) < len(Compression::Gzip, 1));
@@ -148,7 +148,7 @@ fn decompressed_bytes_count_even_if_the_batch_is_rejected() {
 #[test]
 fn the_append_time_can_be_set_later() {
     for codec in [Compression::None, Compression::Gzip] {
-        let rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..rules(codec) };
+        let rules = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..rules(codec) };
         let bytes = three_records(Compression::None);
         let mut batch = recompress(&validate(&bytes, &rules).unwrap(), &rules, &mut { MOST }).unwrap();
         batch.set_append_time(Timestamp(6_000));
@@ -175,7 +175,7 @@ proptest! {
             header.attributes.0 |= 0x10;
         });
         let timestamp_type = if append_time { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
-        let rules = Rules { timestamp_type, ..rules(to) };
+        let rules = ProduceRules { timestamp_type, ..rules(to) };
         let made = with_length(recompressed(&source, &rules).unwrap());
         let (before, after) = (parsed(&source).unwrap(), parsed(&made).unwrap());
         prop_assert!(after.crc_ok());
@@ -186,8 +186,8 @@ proptest! {
         let of_producer = |header: &BatchHeader| (header.producer_id, header.producer_epoch, header.base_sequence, header.base_timestamp, header.record_count);
         prop_assert_eq!(of_producer(before_header), of_producer(after_header));
         let (mut left, mut right) = (Vec::new(), Vec::new());
-        let before = before.records(&Limits::default(), &mut left).unwrap();
-        let after = after.records(&Limits::default(), &mut right).unwrap();
+        let before = before.records(&DecompressionLimits::default(), &mut left).unwrap();
+        let after = after.records(&DecompressionLimits::default(), &mut right).unwrap();
         for (before, after) in before.zip(after) {
             let (mut before, after) = (before.unwrap(), after.unwrap());
             if append_time {

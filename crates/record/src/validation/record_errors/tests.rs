@@ -1,8 +1,8 @@
 use super::*;
-use crate::test_batches::{three_records, validate_and_open, with_header};
+use crate::test_batches::{three_records, validate_fully, with_header};
 use crate::{BatchBuilder, Compression, Timestamp, TimestampType};
 
-const RULES: Rules = Rules {
+const RULES: ProduceRules = ProduceRules {
     max_message_bytes: 1 << 20,
     max_segment_bytes: 1 << 20,
     now: Timestamp(1_010),
@@ -14,10 +14,10 @@ const RULES: Rules = Rules {
     headers_are_right: false,
 };
 
-const APPENDED: Rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
+const APPENDED: ProduceRules = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
 
-fn faults(records: &[u8], rules: &Rules) -> Vec<RecordFault> {
-    let invalid = validate_and_open(records, rules).unwrap_err();
+fn faults(records: &[u8], rules: &ProduceRules) -> Vec<RecordFault> {
+    let invalid = validate_fully(records, rules).unwrap_err();
     record_faults(records, rules, &invalid, &mut FaultBudget::default(), "t-0")
 }
 
@@ -30,7 +30,7 @@ fn every_record_out_of_time_is_named() {
     for codec in Compression::ALL {
         let records = three_records(codec);
         assert_eq!(indexes(&records), [0], "{codec}: 1000 is too early, 1002 and 1001 are not");
-        let invalid = validate_and_open(&records, &RULES).unwrap_err();
+        let invalid = validate_fully(&records, &RULES).unwrap_err();
         let message = &record_faults(&records, &RULES, &invalid, &mut FaultBudget::default(), "t-0")[0].message;
         let expected =
             "Timestamp 1000 of message with offset 0 is out of range. The timestamp should be within [1001, 1060]";
@@ -42,14 +42,14 @@ fn every_record_out_of_time_is_named() {
 
 #[test]
 fn records_without_a_key_are_named_where_a_topic_is_compacted() {
-    let rules = Rules { keys_required: true, timestamp_before_max_ms: 1_000, ..RULES };
+    let rules = ProduceRules { keys_required: true, timestamp_before_max_ms: 1_000, ..RULES };
     for codec in Compression::ALL {
         let records = three_records(codec);
         let message = "Compacted topic cannot accept message without key in topic partition t-0".to_owned();
         assert_eq!(faults(&records, &rules), [RecordFault { index: 1, message }], "{codec}");
-        let early = Rules { timestamp_before_max_ms: 9, ..rules.clone() };
+        let early = ProduceRules { timestamp_before_max_ms: 9, ..rules.clone() };
         assert!(
-            matches!(validate_and_open(&records, &early), Err(Invalid::RecordTimestamp { index: 0, .. })),
+            matches!(validate_fully(&records, &early), Err(InvalidBatch::RecordTimestamp { index: 0, .. })),
             "{codec}"
         );
         assert_eq!(faults(&records, &early).iter().map(|fault| fault.index).collect::<Vec<_>>(), [0, 1]);
@@ -64,7 +64,7 @@ fn every_record_is_invalid_if_the_producer_claims_the_append_time() {
     let faults = faults(&records, &APPENDED);
     assert_eq!(faults.iter().map(|fault| fault.index).collect::<Vec<_>>(), [0, 1, 2]);
     let mut scratch = Vec::new();
-    let record = Batch::parse(&records).unwrap().records(&Limits::default(), &mut scratch).unwrap().next();
+    let record = Batch::parse(&records).unwrap().records(&DecompressionLimits::default(), &mut scratch).unwrap().next();
     let Record { key, value, .. } = record.unwrap().unwrap();
     let len = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
     let expected = format!(
@@ -81,7 +81,7 @@ fn an_invalid_batch_header_makes_no_record_invalid() {
     let good = three_records(Compression::None);
     assert_eq!(indexes(&with_header(&good, |header| header.attributes.0 |= 0x20)), [0; 0]);
     let longer = |header: &mut crate::BatchHeader| (header.last_offset_delta, header.record_count) = (3, 4);
-    let rules = Rules { timestamp_before_max_ms: 1_000, ..RULES };
+    let rules = ProduceRules { timestamp_before_max_ms: 1_000, ..RULES };
     assert_eq!(faults(&with_header(&good, longer), &rules), [], "a record that cannot be read");
 }
 
@@ -106,7 +106,7 @@ fn batches_of_one_request_share_the_budget() {
     let mut builder = BatchBuilder::new(Compression::None);
     (0..600).for_each(|_| _ = builder.append(Timestamp(1), None, None, &[]));
     let records = builder.build();
-    let invalid = validate_and_open(&records, &RULES).unwrap_err();
+    let invalid = validate_fully(&records, &RULES).unwrap_err();
     let mut budget = FaultBudget::default();
     let mut faults = || record_faults(&records, &RULES, &invalid, &mut budget, "t-0").len();
     assert_eq!([faults(), faults(), faults()], [600, 400, 0]);
@@ -117,7 +117,7 @@ fn the_budget_limits_decompression() {
     let mut builder = BatchBuilder::new(Compression::Zstd);
     builder.append(Timestamp(1), None, Some(&[0; 400 << 10]), &[]);
     let records = builder.build();
-    let invalid = validate_and_open(&records, &RULES).unwrap_err();
+    let invalid = validate_fully(&records, &RULES).unwrap_err();
     let mut budget = FaultBudget::default();
     let mut faults = || record_faults(&records, &RULES, &invalid, &mut budget, "t-0").len();
     assert_eq!([faults(), faults(), faults(), faults()], [1, 1, 0, 0]);

@@ -13,7 +13,7 @@ fn header(bytes: &[u8]) -> BatchHeader {
 
 /// Compresses `body` with `codec` and checks the records as a broker does. All violations of the record format give the same
 /// message, because a batch can have several, and the checks of compressed and of uncompressed records may report different ones.
-fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &Rules) -> Result<Timestamp, String> {
+fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &ProduceRules) -> Result<Timestamp, String> {
     let mut compressed = Vec::new();
     compress(codec, body, &mut compressed);
     let mut left = body.len();
@@ -22,7 +22,7 @@ fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &Rules) 
         _ => walk_compressed(header, codec, &compressed, rules, &mut left),
     };
     result.map_err(|invalid| match invalid {
-        Invalid::Record { index, .. } => format!("record {index} cannot be read"),
+        InvalidBatch::Record { index, .. } => format!("record {index} cannot be read"),
         other => other.to_string(),
     })
 }
@@ -39,14 +39,14 @@ fn records_of_any_size_are_read_across_pieces() {
         builder.append(Timestamp(at * 1_000), (len != 40).then_some(&other), Some(&part), &[header, header]);
     }
     let bytes = builder.build();
-    let keyed = Rules { keys_required: true, ..Rules::lenient(Timestamp(0)) };
+    let keyed = ProduceRules { keys_required: true, ..ProduceRules::lenient(Timestamp(0)) };
     let more = header(&with_header(&bytes, |header| header.record_count += 1));
     let fewer = header(&with_header(&bytes, |header| header.record_count -= 1));
     for codec in CODECS {
-        let walked = |header: &BatchHeader, rules: &Rules| walked(header, codec, &bytes[HEADER_LEN..], rules);
-        let lenient = Rules::lenient(Timestamp(0));
+        let walked = |header: &BatchHeader, rules: &ProduceRules| walked(header, codec, &bytes[HEADER_LEN..], rules);
+        let lenient = ProduceRules::lenient(Timestamp(0));
         assert_eq!(walked(&header(&bytes), &lenient), Ok(Timestamp(10_000)), "{codec}");
-        assert_eq!(walked(&header(&bytes), &keyed), Err(Invalid::NoKey { index: 4 }.to_string()));
+        assert_eq!(walked(&header(&bytes), &keyed), Err(InvalidBatch::NoKey { index: 4 }.to_string()));
         assert_eq!(walked(&more, &lenient), Err("record 10 cannot be read".to_owned()));
         assert_eq!(walked(&fewer, &lenient), Err("record 8 cannot be read".to_owned()));
     }
@@ -57,7 +57,7 @@ fn memory_does_not_grow_with_the_records() {
     for codec in CODECS {
         let mut body = Vec::new();
         compress(codec, &vec![0; 64 << 20], &mut body);
-        let mut stream = Stream::open(codec, &body, 64 << 20).unwrap();
+        let mut stream = Decompressor::new(codec, &body, 64 << 20).unwrap();
         let mut len = 0;
         while stream.more().unwrap() {
             let unread = stream.unread().len();
@@ -85,7 +85,7 @@ proptest! {
             bytes[at] = value;
         }
         let now = Timestamp(1_500_000_000_000);
-        let rules = Rules { keys_required, timestamp_before_max_ms: earliest, ..Rules::lenient(now) };
+        let rules = ProduceRules { keys_required, timestamp_before_max_ms: earliest, ..ProduceRules::lenient(now) };
         let judged = |codec| walked(&header(&bytes), codec, &bytes[HEADER_LEN..], &rules);
         for codec in CODECS {
             prop_assert_eq!(judged(codec), judged(Compression::None), "{}", codec);

@@ -2,13 +2,13 @@
 
 use record::{BrokerId, LeaderEpoch};
 
-use super::safety_rules::Rule;
-use crate::{Alteration, AlterationOutcome, Term};
+use super::safety_rules::SafetyRule;
+use crate::{AlterationOutcome, IsrAlteration, PartitionState};
 
 /// The cluster metadata after one change.
 #[derive(Clone, Debug)]
 pub(super) struct Metadata {
-    pub(super) term: Term,
+    pub(super) term: PartitionState,
     pub(super) leader: Option<BrokerId>,
     elr: Vec<BrokerId>,
     brokers: Vec<Registration>,
@@ -37,14 +37,14 @@ pub(super) struct Controller {
     /// All states of the metadata, of which each node applies one after the other.
     pub(super) history: Vec<Metadata>,
     min_in_sync: usize,
-    broken: Option<Rule>,
+    broken: Option<SafetyRule>,
 }
 
 impl Controller {
     /// Returns the controller of a partition that has all brokers as replicas, with broker 0 as leader.
-    pub(super) fn new(brokers: usize, min_in_sync: usize, broken: Option<Rule>) -> Controller {
+    pub(super) fn new(brokers: usize, min_in_sync: usize, broken: Option<SafetyRule>) -> Controller {
         let replicas: Vec<BrokerId> = (0..brokers as i32).map(BrokerId).collect();
-        let term = Term {
+        let term = PartitionState {
             adding: Vec::new(),
             leader_epoch: LeaderEpoch(0),
             partition_epoch: 0,
@@ -79,30 +79,31 @@ impl Controller {
         let mut next = self.newest().clone();
         next.brokers[id.0 as usize] = Registration { epoch: self.history.len() as i64, is_fenced: true };
         self.remove(&mut next, id);
-        if !is_clean && self.broken != Some(Rule::UncleanReplicasAreNotEligible) {
+        if !is_clean && self.broken != Some(SafetyRule::UncleanReplicasAreNotEligible) {
             next.elr.retain(|member| *member != id);
         }
         self.publish(next);
     }
 
     /// Decides on a request of the broker `from`.
-    pub(super) fn alter(&mut self, from: BrokerId, alteration: &Alteration) -> AlterationOutcome {
+    pub(super) fn alter(&mut self, from: BrokerId, alteration: &IsrAlteration) -> AlterationOutcome {
         let now = self.newest();
         let lacks = |rule| self.broken == Some(rule);
         let is_leader = now.leader == Some(from) && now.term.leader_epoch == alteration.leader_epoch;
         // Each new leader epoch comes with a new partition epoch, so the second check alone would refuse earlier leaders, too.
         let is_current = match is_leader {
             true => {
-                now.term.partition_epoch == alteration.partition_epoch || lacks(Rule::AlterationsNameThePresentState)
+                now.term.partition_epoch == alteration.partition_epoch
+                    || lacks(SafetyRule::AlterationsNameThePresentState)
             }
-            false => lacks(Rule::OnlyThePresentLeaderAlters),
+            false => lacks(SafetyRule::OnlyThePresentLeaderAlters),
         };
         if !is_current {
             return AlterationOutcome::Unknown;
         }
         let is_eligible = |(id, epoch): &(BrokerId, i64)| {
-            (now.active(*id).is_some() || lacks(Rule::FencedBrokersDoNotJoin))
-                && ([now.epoch_of(*id), -1].contains(epoch) || lacks(Rule::RestartedBrokersDoNotJoin))
+            (now.active(*id).is_some() || lacks(SafetyRule::FencedBrokersDoNotJoin))
+                && ([now.epoch_of(*id), -1].contains(epoch) || lacks(SafetyRule::RestartedBrokersDoNotJoin))
         };
         if !alteration.isr.iter().all(is_eligible) {
             return AlterationOutcome::NotApplied;

@@ -6,9 +6,9 @@ use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
 use super::controller::Metadata;
-use super::safety_rules::Rule;
-use crate::leader::{Leader, Request};
-use crate::{Alteration, EpochEnd, FollowerFetch, divergence, truncation};
+use super::safety_rules::SafetyRule;
+use crate::leader::{Leader, PendingAlteration};
+use crate::{EpochEnd, FollowerFetch, IsrAlteration, divergence, truncation};
 
 /// A record with its leader epoch. Its offset is its index in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(super) struct Fetch {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Fetched {
+pub(super) struct FetchResponse {
     number: u32,
     records: Vec<Record>,
     diverging: Option<EpochEnd>,
@@ -37,7 +37,7 @@ pub(super) struct Fetched {
 }
 
 #[derive(Debug)]
-pub(super) struct Node {
+pub(super) struct ModelReplica {
     pub(super) id: BrokerId,
     pub(super) log: Vec<Record>,
     /// The number of records on disk.
@@ -55,13 +55,13 @@ pub(super) struct Node {
     /// The number of the latest fetch. The node takes no response to an earlier one.
     pub(super) fetches: u32,
     /// The request to the controller whose answer the node waits for.
-    pub(super) request: Option<Alteration>,
-    broken: Option<Rule>,
+    pub(super) request: Option<IsrAlteration>,
+    broken: Option<SafetyRule>,
 }
 
-impl Node {
-    pub(super) fn new(id: BrokerId, broken: Option<Rule>) -> Node {
-        Node {
+impl ModelReplica {
+    pub(super) fn new(id: BrokerId, broken: Option<SafetyRule>) -> ModelReplica {
+        ModelReplica {
             id,
             log: Vec::new(),
             synced: 0,
@@ -83,7 +83,7 @@ impl Node {
         let term = metadata.term.clone();
         if term.leader_epoch == self.leader_epoch {
             if let Some(leader) = &mut self.leader {
-                if self.broken == Some(Rule::GreaterPartitionEpochWins) {
+                if self.broken == Some(SafetyRule::GreaterPartitionEpochWins) {
                     leader.term.partition_epoch = term.partition_epoch;
                 }
                 leader.update(term, now);
@@ -92,7 +92,7 @@ impl Node {
         }
         self.leader_epoch = term.leader_epoch;
         self.fetches += 1;
-        if self.broken == Some(Rule::EpochsDecideTruncation) && metadata.leader != Some(self.id) {
+        if self.broken == Some(SafetyRule::EpochsDecideTruncation) && metadata.leader != Some(self.id) {
             self.truncate(self.high_watermark);
         }
         self.leader = (metadata.leader == Some(self.id))
@@ -104,8 +104,8 @@ impl Node {
         let Some(leader) = &mut self.leader else { return };
         let end = position(self.log.len());
         let committed = match self.broken {
-            Some(Rule::TooFewCommitNothing) => leader.high_watermark(end, 0),
-            Some(Rule::RequestedReplicasCount) => {
+            Some(SafetyRule::TooFewCommitNothing) => leader.high_watermark(end, 0),
+            Some(SafetyRule::RequestedReplicasCount) => {
                 let request = leader.request.take();
                 let followers = leader.followers.clone();
                 leader.followers.iter_mut().for_each(|follower| follower.is_late = true);
@@ -113,9 +113,9 @@ impl Node {
                 (leader.request, leader.followers) = (request, followers);
                 committed
             }
-            Some(Rule::RemovedReplicasCountUntilTheAnswer) => {
+            Some(SafetyRule::RemovedReplicasCountUntilTheAnswer) => {
                 let isr = leader.term.isr.clone();
-                if let Some(Request { alteration, .. }) = &leader.request {
+                if let Some(PendingAlteration { alteration, .. }) = &leader.request {
                     leader.term.isr = alteration.isr.iter().map(|(id, _)| *id).collect();
                 }
                 let committed = leader.high_watermark(end, min_in_sync);
@@ -128,12 +128,17 @@ impl Node {
     }
 
     /// Returns the request for another in-sync set, if the leader wants one.
-    pub(super) fn alteration(&mut self, metadata: &Metadata, max_lag: Duration, now: Duration) -> Option<Alteration> {
+    pub(super) fn alteration(
+        &mut self,
+        metadata: &Metadata,
+        max_lag: Duration,
+        now: Duration,
+    ) -> Option<IsrAlteration> {
         let leader = self.leader.as_mut()?;
         let (high_watermark, epoch_start) = (leader.high_watermark, leader.epoch_start);
         match self.broken {
-            Some(Rule::NewcomersHaveCommittedRecords) => leader.high_watermark = position(0),
-            Some(Rule::NewcomersHaveOlderEpochs) => leader.epoch_start = Offset(0),
+            Some(SafetyRule::JoiningFollowersHaveCommittedRecords) => leader.high_watermark = position(0),
+            Some(SafetyRule::JoiningFollowersHaveOlderEpochs) => leader.epoch_start = Offset(0),
             _ => {}
         }
         let end = Offset(self.log.len() as i64);
@@ -146,27 +151,27 @@ impl Node {
     /// Returns the next fetch, if the node follows a leader.
     pub(super) fn fetch(&mut self) -> Option<Fetch> {
         self.fetches += 1;
-        let Node { id, fetches: number, leader_epoch, broker_epoch, .. } = *self;
+        let ModelReplica { id, fetches: number, leader_epoch, broker_epoch, .. } = *self;
         let fetched = latest(&self.log);
         let follows = self.is_running && self.leader.is_none();
         follows.then_some(Fetch { from: id, number, leader_epoch, broker_epoch, fetched })
     }
 
     /// Serves a follower. `registered` is the present epoch of its broker.
-    pub(super) fn serve(&mut self, fetch: &Fetch, registered: i64, now: Duration) -> Option<Fetched> {
+    pub(super) fn serve(&mut self, fetch: &Fetch, registered: i64, now: Duration) -> Option<FetchResponse> {
         let leader = self.leader.as_mut().filter(|_| self.is_running)?;
-        if fetch.leader_epoch != self.leader_epoch && self.broken != Some(Rule::FetchesBelongToOneEpoch) {
+        if fetch.leader_epoch != self.leader_epoch && self.broken != Some(SafetyRule::FetchesBelongToOneEpoch) {
             return None;
         }
         let (from, end) = (fetch.fetched.end.0 as usize, self.log.len());
         let own = end_of_epoch(&self.log, fetch.fetched.epoch);
         // Before KIP-279, a leader told only where the follower's epoch ends, whether it had that epoch or not.
-        let is_old = self.broken == Some(Rule::EarlierEpochsAreCompared);
+        let is_old = self.broken == Some(SafetyRule::EarlierEpochsAreCompared);
         let own = own.map(|own| if is_old { EpochEnd { epoch: fetch.fetched.epoch, ..own } } else { own });
         let diverging = divergence(fetch.fetched, own, latest(&self.log));
         let mut records = Vec::new();
         if diverging.is_none() {
-            let is_broken = self.broken == Some(Rule::StaleBrokersAreIgnored);
+            let is_broken = self.broken == Some(SafetyRule::StaleBrokersAreIgnored);
             let fetch = FollowerFetch {
                 follower: fetch.from,
                 broker_epoch: if is_broken { registered } else { fetch.broker_epoch },
@@ -177,11 +182,11 @@ impl Node {
             leader.fetched(&fetch, now).ok()?;
             records = self.log[from..end.min(from + 3)].to_vec();
         }
-        Some(Fetched { number: fetch.number, records, diverging, high_watermark: self.high_watermark })
+        Some(FetchResponse { number: fetch.number, records, diverging, high_watermark: self.high_watermark })
     }
 
     /// Appends fetched records, or truncates the log.
-    pub(super) fn receive(&mut self, fetched: Fetched) {
+    pub(super) fn receive(&mut self, fetched: FetchResponse) {
         if fetched.number != self.fetches {
             return;
         }

@@ -2,7 +2,7 @@
 
 /// A rule that replicas and controllers follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Rule {
+pub(super) enum SafetyRule {
     /// The high watermark waits for followers that the leader wants to take in, before the controller has answered.
     RequestedReplicasCount,
     /// The high watermark waits for followers that the leader wants to remove, until the controller has answered.
@@ -10,9 +10,9 @@ pub(super) enum Rule {
     /// The high watermark stands still while too few replicas are in sync.
     TooFewCommitNothing,
     /// A follower joins with all records below the high watermark.
-    NewcomersHaveCommittedRecords,
+    JoiningFollowersHaveCommittedRecords,
     /// A follower joins with all records from before the leader epoch.
-    NewcomersHaveOlderEpochs,
+    JoiningFollowersHaveOlderEpochs,
     /// The fetches of a broker's earlier registration don't count.
     StaleBrokersAreIgnored,
     /// A leader ignores fetches of another leader epoch.

@@ -5,18 +5,18 @@ use std::time::Duration;
 use record::BrokerId;
 
 use super::controller::Controller;
-use super::replica::{Fetch, Fetched, Node, Record};
-use super::safety_rules::Rule;
-use crate::{Alteration, AlterationOutcome};
+use super::replica::{Fetch, FetchResponse, ModelReplica, Record};
+use super::safety_rules::SafetyRule;
+use crate::{AlterationOutcome, IsrAlteration};
 
 const MAX_LAG: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
 enum Message {
     Fetch(Fetch),
-    Fetched(BrokerId, Fetched),
-    Alter { from: BrokerId, broker_epoch: i64, alteration: Alteration },
-    Altered(BrokerId, Alteration, AlterationOutcome),
+    Fetched(BrokerId, FetchResponse),
+    Alter { from: BrokerId, broker_epoch: i64, alteration: IsrAlteration },
+    Altered(BrokerId, IsrAlteration, AlterationOutcome),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,30 +51,31 @@ const EVENTS: [(Event, usize); 12] = [
     (Event::Unfence, 3),
 ];
 
-pub(super) struct World {
+pub(super) struct Simulation {
     random: u64,
     /// The events with their weights for this seed: each seed has events that are rare or frequent.
     events: Vec<(Event, usize)>,
     now: Duration,
     min_in_sync: usize,
     controller: Controller,
-    nodes: Vec<Node>,
+    nodes: Vec<ModelReplica>,
     messages: Vec<Message>,
     /// The committed records: those below the highest high watermark of any leader.
     committed: Vec<Record>,
     /// The replicas that have lost records and are not in sync again.
     damaged: Vec<BrokerId>,
     values: u32,
-    broken: Option<Rule>,
+    broken: Option<SafetyRule>,
 }
 
-impl World {
-    pub(super) fn new(seed: u64, broken: Option<Rule>) -> World {
+impl Simulation {
+    pub(super) fn new(seed: u64, broken: Option<SafetyRule>) -> Simulation {
         let (brokers, min_in_sync) = if seed.is_multiple_of(4) { (5, 3) } else { (3, 2) };
         let controller = Controller::new(brokers, min_in_sync, broken);
-        let mut nodes: Vec<Node> = (0..brokers as i32).map(|id| Node::new(BrokerId(id), broken)).collect();
+        let mut nodes: Vec<ModelReplica> =
+            (0..brokers as i32).map(|id| ModelReplica::new(BrokerId(id), broken)).collect();
         nodes.iter_mut().for_each(|node| node.apply(0, controller.newest(), Duration::ZERO));
-        let mut world = World {
+        let mut world = Simulation {
             random: seed,
             events: Vec::new(),
             now: Duration::ZERO,
@@ -193,7 +194,7 @@ impl World {
                 }
             }
             Message::Altered(to, alteration, outcome) => {
-                let is_broken = self.broken == Some(Rule::UnclearRequestsStayOpen);
+                let is_broken = self.broken == Some(SafetyRule::UnclearRequestsStayOpen);
                 let node = &mut self.nodes[to.0 as usize];
                 // The node has given up on earlier requests.
                 if let Some(leader) = node.leader.as_mut().filter(|_| node.request.as_ref() == Some(&alteration)) {
@@ -318,7 +319,7 @@ impl World {
         if let Some(node) = members.filter(|node| node.is_running).find(|node| !node.log.starts_with(&self.committed)) {
             return Err(format!("broker {} is in sync and lacks committed records: {:?}", node.id, self.committed));
         }
-        let is_newest = |node: &&Node| node.leader.is_some() && node.leader_epoch == newest.term.leader_epoch;
+        let is_newest = |node: &&ModelReplica| node.leader.is_some() && node.leader_epoch == newest.term.leader_epoch;
         if let Some(leader) = self.nodes.iter().find(is_newest)
             && !leader.log.starts_with(&self.committed)
         {

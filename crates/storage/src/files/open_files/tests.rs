@@ -1,24 +1,24 @@
 use host::SimDisk;
-use host::sim::{Failure, Fault, OpKind};
+use host::sim::{Fault, InjectedFailure, OpKind};
 
 use super::*;
 
-struct Fixture {
+struct TestLog {
     sim: SimDisk,
     open_files: Arc<OpenFiles>,
     log: Arc<LogFiles>,
 }
 
-fn bounded(max: usize) -> Fixture {
+fn bounded(max: usize) -> TestLog {
     let sim = SimDisk::new();
     let disk = Disk::sim(sim.clone());
     disk.create_dir_all(Path::new("/log-0")).unwrap();
     let open_files = Arc::new(OpenFiles::new(disk, max));
     let log = LogFiles::new(&open_files, Path::new("/log-0"));
-    Fixture { sim, open_files, log }
+    TestLog { sim, open_files, log }
 }
 
-impl Fixture {
+impl TestLog {
     /// Creates the file of batches of a segment, with `number` as base offset and as the file's only byte.
     fn file(&self, number: u8) -> LazyFile {
         self.file_of(SegmentFileKind::Log, number)
@@ -115,10 +115,10 @@ fn using_an_open_file_opens_nothing() {
 fn a_lack_of_descriptors_closes_other_files() {
     let fixture = bounded(100);
     let mut files = fixture.files(20);
-    fixture.sim.inject(Fault::next(OpKind::Open, Failure::NoDescriptors));
+    fixture.sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors));
     files.push(fixture.file(20));
     assert_eq!(fixture.open_files.count(), 13);
-    fixture.sim.inject(Fault::next(OpKind::Open, Failure::NoDescriptors).times(2));
+    fixture.sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).times(2));
     let unopened = LazyFile::new(&fixture.log, Offset(3), SegmentFileKind::Log);
     assert!(is_out_of_descriptors(&unopened.file().unwrap_err()), "the file is tried only once more");
     assert_eq!(content(&unopened.file().unwrap()), 3);

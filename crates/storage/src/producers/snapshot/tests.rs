@@ -21,8 +21,8 @@ fn header(id: i64, sequence: i32, attributes: i16) -> BatchHeader {
     }
 }
 
-fn producers() -> Producers {
-    let mut producers = Producers::default();
+fn producers() -> ProducerStates {
+    let mut producers = ProducerStates::default();
     for index in 0..7 {
         producers.update(&header(1, index * 2, 0), Offset(i64::from(index) * 10));
     }
@@ -41,7 +41,7 @@ fn a_stored_snapshot_can_be_loaded() {
     for durable in [Durable::Yes, Durable::No] {
         assert_eq!(
             load(&stored(durable), Path::new("/"), Offset(300)).unwrap(),
-            Some(Snapshot { producers: producers(), has_windows: true })
+            Some(ProducerSnapshot { producers: producers(), has_windows: true })
         );
     }
     assert_eq!(load(&stored(Durable::No), Path::new("/"), Offset(301)).unwrap(), None);
@@ -74,7 +74,7 @@ fn a_damaged_snapshot_is_ignored() {
         for (at, byte) in bytes.iter().enumerate() {
             for flip in [false, true] {
                 let disk = stored(Durable::Yes);
-                let file = disk.open(&path, Open::ReadWrite).unwrap();
+                let file = disk.open(&path, OpenMode::ReadWrite).unwrap();
                 match flip {
                     true => file.write_all_at(&[byte ^ 4], at as u64).unwrap(),
                     false => file.set_len(at as u64).unwrap(),

@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use record::Compression;
 
 use super::*;
@@ -12,13 +12,13 @@ const BATCHES: i64 = 400;
 const VALUE_BYTES: usize = 1000;
 
 /// A log on a real disk with several segments. Each batch has one record and an index entry.
-struct Fixture {
+struct TestLog {
     dir: tempfile::TempDir,
     log_dir: Arc<LogDir>,
     log: Log,
 }
 
-fn written() -> Fixture {
+fn written() -> TestLog {
     let dir = tempfile::tempdir().unwrap();
     let log_dir = Arc::new(LogDir::new(Disk::real(), dir.path().to_owned()));
     let config = LogConfig { segment_bytes: 100_000, index_interval_bytes: 1, ..LogConfig::default() };
@@ -27,10 +27,10 @@ fn written() -> Fixture {
         append(&mut log, &[batch(Compression::None, &[time], VALUE_BYTES)]);
     }
     assert!(log.reader().segment_count() > 3);
-    Fixture { dir, log_dir, log }
+    TestLog { dir, log_dir, log }
 }
 
-impl Fixture {
+impl TestLog {
     fn segments(&self) -> Vec<Arc<Segment>> {
         self.log.reader().shared().segments.load().all().to_vec()
     }
@@ -39,7 +39,7 @@ impl Fixture {
     /// has no other storage.
     fn cool(&self, segment: &Segment, from: u64, len: Option<u64>) -> bool {
         let path = self.dir.path().join(NAME).join(format!("{:020}.log", segment.base_offset.0));
-        let file = Disk::real().open(Path::new(&path), Open::Read).unwrap();
+        let file = Disk::real().open(Path::new(&path), OpenMode::Read).unwrap();
         file.sync_all().unwrap();
         let len = len.and_then(std::num::NonZeroU64::new);
         rustix::fs::fadvise(file.fd().unwrap(), from, len, rustix::fs::Advice::DontNeed).unwrap();

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -35,7 +35,7 @@ fn written(sim: &SimDisk, batches: &[&[i64]]) -> Log {
 /// Flips a bit in the records of the batch at `position` of the first segment.
 fn damage_body(sim: &SimDisk, position: u64) {
     let path: PathBuf = files(sim, ".log")[0].clone();
-    let file = Disk::sim(sim.clone()).open(&path, Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap();
     let mut byte = [0];
     file.read_exact_at(&mut byte, position + 70).unwrap();
     file.write_all_at(&[byte[0] ^ 4], position + 70).unwrap();
@@ -89,7 +89,7 @@ fn lookups_by_time_skip_damage() {
     }
     drop(log);
     let second = batch(Compression::Lz4, &[10, 20], 30).len() as u64;
-    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[0xFF; 40], second).unwrap();
     let log = open(&sim, config, LastStop::PowerFailure);
     assert_eq!(log.damage().len(), 1);

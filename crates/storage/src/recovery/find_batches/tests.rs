@@ -1,18 +1,18 @@
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use proptest::prelude::*;
 use record::Compression;
 
 use super::*;
 use crate::tests::support::{batch, expected};
 
-fn extent(bytes: &[u8], offsets: Range<Offset>) -> Extent {
+fn extent(bytes: &[u8], offsets: Range<Offset>) -> ValidBatchExtent {
     let disk = Disk::sim(SimDisk::new());
-    let file = disk.open("/f".as_ref(), Open::CreateNew).unwrap();
+    let file = disk.open("/f".as_ref(), OpenMode::CreateNew).unwrap();
     file.write_all_at(bytes, 0).unwrap();
     find_batches(&file, 0, bytes.len() as u32, offsets, false, |_, _| {}).unwrap()
 }
 
-fn damaged_ranges(extent: &Extent) -> Vec<Range<u32>> {
+fn damaged_ranges(extent: &ValidBatchExtent) -> Vec<Range<u32>> {
     extent.damage.iter().map(|damage| damage.bytes.clone()).collect()
 }
 
@@ -30,7 +30,7 @@ fn offsets_ascend_and_stay_in_their_segment() {
     let [a, b, c] = <[Vec<u8>; 3]>::try_from(three()).unwrap();
     let len = |parts: &[&Vec<u8>]| parts.iter().map(|part| part.len() as u32).sum::<u32>();
     let all = [a.clone(), b.clone(), c.clone()].concat();
-    let whole = |end, next| Extent { end, next_offset: Offset(next), damage: vec![] };
+    let whole = |end, next| ValidBatchExtent { end, next_offset: Offset(next), damage: vec![] };
     assert_eq!(extent(&all, any_offsets()), whole(len(&[&a, &b, &c]), 106));
     assert_eq!(extent(&all, Offset(100)..Offset(104)), whole(len(&[&a, &b]), 104), "the next segment begins there");
     assert_eq!(extent(&all, Offset(107)..Offset(200)), whole(0, 107), "the batches lie below the segment");
@@ -44,7 +44,7 @@ fn offsets_ascend_and_stay_in_their_segment() {
     assert_eq!(extent(&compacted, any_offsets()), whole(len(&[&a, &c]), 106), "a gap that compaction left");
     let swapped = extent(&[b.clone(), a.clone()].concat(), any_offsets());
     let damage = vec![DamagedBytes { bytes: 0..len(&[&b]), offset: Offset(100) }];
-    let last_counts = Extent { end: len(&[&a, &b]), next_offset: Offset(102), damage };
+    let last_counts = ValidBatchExtent { end: len(&[&a, &b]), next_offset: Offset(102), damage };
     assert_eq!(swapped, last_counts, "no batch continues from the first one");
 }
 
@@ -72,7 +72,7 @@ fn a_batch_within_a_torn_batch_is_no_batch_of_the_log() {
     let outer = expected(&[builder.build()], 102).remove(0).bytes;
     let bytes = [&first[..], &outer[..outer.len() - 20]].concat();
     let found = extent(&bytes, any_offsets());
-    assert_eq!(found, Extent { end: first.len() as u32, next_offset: Offset(102), damage: vec![] });
+    assert_eq!(found, ValidBatchExtent { end: first.len() as u32, next_offset: Offset(102), damage: vec![] });
 }
 
 #[test]

@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use host::{Open, SimDisk};
+use host::{OpenMode, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -27,7 +27,7 @@ fn a_damaged_file_gives_no_samples() {
     let path = dir.join(files::APPEND_TIMES);
     for at in 0..disk.metadata_len(&path).unwrap() {
         written.store(&disk, dir, Durable::No).unwrap();
-        let file = disk.open(&path, Open::ReadWrite).unwrap();
+        let file = disk.open(&path, OpenMode::ReadWrite).unwrap();
         let mut byte = [0];
         file.read_exact_at(&mut byte, at).unwrap();
         file.write_all_at(&[byte[0] ^ 1], at).unwrap();

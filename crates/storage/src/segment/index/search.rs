@@ -4,7 +4,7 @@
 use std::io;
 use std::ops::Range;
 
-use super::{Entry as _, Index, OffsetEntry, PER_BLOCK, unless_missing};
+use super::{IndexEntry as _, OffsetEntry, PER_BLOCK, SparseIndex, unless_missing};
 use crate::files::open_files::ReadMode;
 
 /// The number of blocks of index entries that a search chooses by interpolation. After that it halves the remaining blocks,
@@ -44,7 +44,7 @@ impl EntryBlock {
     }
 }
 
-impl Index<OffsetEntry> {
+impl SparseIndex<OffsetEntry> {
     /// Returns the entries of the index on either side of `relative`, an offset relative to the segment's base offset.
     pub(crate) fn neighbours(&self, relative: i64, mode: ReadMode) -> io::Result<NeighbourEntries> {
         let found = self.locate(relative, mode);

@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use proptest::prelude::*;
 
 use super::*;
@@ -8,9 +8,9 @@ use crate::files::open_files::OpenFiles;
 
 const PATH: &str = "/00000000000000000000.index";
 
-fn index_on(disk: &Disk) -> Index<OffsetEntry> {
+fn index_on(disk: &Disk) -> SparseIndex<OffsetEntry> {
     let log = LogFiles::new(&Arc::new(OpenFiles::new(disk.clone(), 8)), Path::new("/"));
-    Index::open(&log, Offset(0)).unwrap()
+    SparseIndex::open(&log, Offset(0)).unwrap()
 }
 
 /// Generates ascending lists of index entries in parts. The offsets of each part grow by the same step.
@@ -32,7 +32,7 @@ fn beside(list: &[OffsetEntry], target: u32) -> NeighbourEntries {
 
 #[test]
 fn entries_have_kafkas_format() {
-    let mut bytes = Encoded::new();
+    let mut bytes = EncodedEntries::new();
     OffsetEntry { relative_offset: 1, position: 0x203 }.encode(&mut bytes);
     TimeEntry { timestamp: Timestamp(-1), relative_offset: 4 }.encode(&mut bytes);
     let wanted = [&[0, 0, 0, 1, 0, 0, 2, 3][..], &[0xFF; 8], &[0, 0, 0, 4]].concat();
@@ -58,7 +58,7 @@ proptest! {
     #[test]
     fn a_damaged_index_still_gives_entries_below_the_offset(bytes in proptest::collection::vec(any::<u8>(), 0..3000), target: u32) {
         let disk = Disk::sim(SimDisk::new());
-        disk.open(Path::new(PATH), Open::CreateNew).unwrap().write_all_at(&bytes, 0).unwrap();
+        disk.open(Path::new(PATH), OpenMode::CreateNew).unwrap().write_all_at(&bytes, 0).unwrap();
         let index = index_on(&disk);
         let found = index.neighbours(i64::from(target), ReadMode::MayBlock).unwrap();
         prop_assert!(found.below.is_none_or(|entry| entry.relative_offset < target));

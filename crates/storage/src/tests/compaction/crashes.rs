@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use host::sim::{CrashModel, Subset};
+use host::sim::{CrashModel, SurvivingChanges};
 use host::{Disk, Rng, SimDisk};
 use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -16,7 +16,7 @@ use crate::{AppendOutcome, CompactionMemory, Log, LogDir, ReadError};
 
 /// The operations of a random script.
 #[derive(Clone, Debug)]
-enum Step {
+enum ScriptStep {
     /// Appends this many batches.
     Append(u64),
     Flush,
@@ -35,7 +35,7 @@ enum Step {
 
 /// The expected content of the log after the first `ops` operations of the disk.
 #[derive(Clone, Debug, Default)]
-struct State {
+struct ExpectedState {
     ops: usize,
     /// The records that were appended and not truncated, with the times of the appends.
     appended: Vec<(Keyed, i64)>,
@@ -47,25 +47,25 @@ struct State {
     now: i64,
 }
 
-struct Run {
+struct ScriptRun {
     rng: Rng,
     sim: SimDisk,
     dir: Arc<LogDir>,
     log: Option<Log>,
     sequences: [i32; 3],
-    states: Vec<State>,
+    states: Vec<ExpectedState>,
 }
 
-impl Run {
-    fn new(seed: u64) -> Run {
+impl ScriptRun {
+    fn new(seed: u64) -> ScriptRun {
         let promises = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
         dir.begin_session().unwrap();
         let log = Some(Log::create(&dir, NAME, TOPIC_ID, small()).unwrap());
         dir.recovery_is_complete().unwrap();
-        let state = State { ops: sim.op_count(), now: 10_000, ..State::default() };
-        Run { rng: Rng::seeded(seed), sim, dir, log, sequences: [0; 3], states: vec![state] }
+        let state = ExpectedState { ops: sim.op_count(), now: 10_000, ..ExpectedState::default() };
+        ScriptRun { rng: Rng::seeded(seed), sim, dir, log, sequences: [0; 3], states: vec![state] }
     }
 
     /// Returns a batch with one to four records of few keys. Every second one is from an idempotent producer.
@@ -84,23 +84,23 @@ impl Run {
         builder.build()
     }
 
-    fn step(&mut self, step: &Step) {
+    fn step(&mut self, step: &ScriptStep) {
         let mut next = self.states.last().unwrap().clone();
         let batches: Vec<_> =
-            if let Step::Append(count) = step { (0..*count).map(|_| self.batch()).collect() } else { vec![] };
+            if let ScriptStep::Append(count) = step { (0..*count).map(|_| self.batch()).collect() } else { vec![] };
         let mut log = self.log.take().unwrap();
         match step {
-            Step::Append(_) => {
+            ScriptStep::Append(_) => {
                 append(&mut log, &batches);
                 let placed = expected(&batches, next.end);
                 next.end = placed.last().unwrap().next;
                 next.appended.extend(placed.iter().flat_map(records_of).map(|record| (record, next.now)));
             }
-            Step::Flush => {
+            ScriptStep::Flush => {
                 log.flush().unwrap();
                 next.durable_end = next.end;
             }
-            Step::Compact(keys) => {
+            ScriptStep::Compact(keys) => {
                 log.flush().unwrap();
                 next.durable_end = next.end;
                 // From here on, each operation may remove records.
@@ -110,13 +110,13 @@ impl Run {
                 let memory = CompactionMemory { map_bytes: 24 * keys, ..MEMORY };
                 try_compact(&log, Timestamp(next.now), memory).unwrap();
             }
-            Step::Wait(ms) => next.now += ms,
-            Step::Advance(to) => {
+            ScriptStep::Wait(ms) => next.now += ms,
+            ScriptStep::Advance(to) => {
                 log.advance_start(Offset(*to), NOW).unwrap();
                 next.start = next.start.max(*to.min(&next.end));
                 next.durable_end = next.durable_end.max(next.start);
             }
-            Step::Truncate => {
+            ScriptStep::Truncate => {
                 let least = next.compacted_end.max(next.start).max(next.end - 12);
                 let to = least + self.rng.below((next.end - least) as u64 + 1) as i64;
                 log.truncate_to(Offset(to)).unwrap();
@@ -128,8 +128,8 @@ impl Run {
                     log.active_producers().map(|one| (one.id.0, one.last_sequence + 1)).collect();
                 self.sequences = [0, 1, 2].map(|id| active.get(&id).copied().unwrap_or(0));
             }
-            Step::Checkpoint => self.dir.write_checkpoints().unwrap(),
-            Step::Restart => {
+            ScriptStep::Checkpoint => self.dir.write_checkpoints().unwrap(),
+            ScriptStep::Restart => {
                 log.close().unwrap();
                 self.dir.mark_clean_shutdown().unwrap();
                 self.dir = Arc::new(LogDir::new(Disk::sim(self.sim.clone()), "/data".into()));
@@ -144,35 +144,35 @@ impl Run {
     }
 }
 
-fn script(seed: u64, steps: usize) -> Vec<Step> {
+fn script(seed: u64, steps: usize) -> Vec<ScriptStep> {
     let rng = Rng::seeded(seed ^ 0xC0);
     let mut end = 0;
     let step = |_| match rng.below(20) {
         0..8 => {
             let count = 1 + rng.below(6);
             end += count as i64;
-            Step::Append(count)
+            ScriptStep::Append(count)
         }
-        8 => Step::Flush,
-        9..14 => Step::Compact(if rng.below(3) == 0 { 5 } else { 100 }),
-        14..16 => Step::Wait(600),
-        16 => Step::Advance(rng.below(end as u64 + 1) as i64),
-        17 => Step::Truncate,
-        18 => Step::Checkpoint,
-        _ => Step::Restart,
+        8 => ScriptStep::Flush,
+        9..14 => ScriptStep::Compact(if rng.below(3) == 0 { 5 } else { 100 }),
+        14..16 => ScriptStep::Wait(600),
+        16 => ScriptStep::Advance(rng.below(end as u64 + 1) as i64),
+        17 => ScriptStep::Truncate,
+        18 => ScriptStep::Checkpoint,
+        _ => ScriptStep::Restart,
     };
     (0..steps).map(step).collect()
 }
 
 /// The content of a log that was opened after a crash.
-struct RecoveredLog {
+struct LogAfterCrash {
     start: i64,
     end: i64,
-    batches: Vec<Expected>,
+    batches: Vec<ExpectedBatch>,
     log: Log,
 }
 
-fn recovered(sim: &SimDisk) -> Result<RecoveredLog, String> {
+fn recovered(sim: &SimDisk) -> Result<LogAfterCrash, String> {
     let dir = log_dir(sim);
     let stop = dir.begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).map_err(|error| format!("it doesn't open: {error}"))?;
@@ -185,7 +185,7 @@ fn recovered(sim: &SimDisk) -> Result<RecoveredLog, String> {
                 slice.read_into(&mut bytes).unwrap();
                 let header = *record::Batch::parse(&bytes).map_err(|error| error.to_string())?.header();
                 from = header.next_offset().0;
-                batches.push(Expected { base: header.base_offset.0, next: from, bytes });
+                batches.push(ExpectedBatch { base: header.base_offset.0, next: from, bytes });
             }
             // A power failure may tear batches that were not durable. That is reported, not hidden.
             Err(ReadError::Corrupt { .. }) => from += 1,
@@ -193,11 +193,11 @@ fn recovered(sim: &SimDisk) -> Result<RecoveredLog, String> {
             other => return Err(format!("{from}: {other:?}")),
         }
     }
-    Ok(RecoveredLog { start, end, batches, log })
+    Ok(LogAfterCrash { start, end, batches, log })
 }
 
 /// Checks a log after a crash between two states of the script.
-fn check(found: &mut RecoveredLog, before: &State, after: &State, power: bool) -> Result<(), String> {
+fn check(found: &mut LogAfterCrash, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     let least_end = if power { before.durable_end.min(after.durable_end) } else { before.end.min(after.end) };
     if found.end < least_end {
         return Err(format!("it ends at {}, not at {least_end}", found.end));
@@ -233,7 +233,7 @@ fn check(found: &mut RecoveredLog, before: &State, after: &State, power: bool) -
 }
 
 /// Checks that the last batch of each producer is recognised if it is sent again.
-fn check_producers(found: &mut RecoveredLog) -> Result<(), String> {
+fn check_producers(found: &mut LogAfterCrash) -> Result<(), String> {
     for id in 0..3 {
         let Some(last) = found.batches.iter().map(header).rfind(|header| header.producer_id == ProducerId(id)) else {
             continue;
@@ -250,14 +250,14 @@ fn check_producers(found: &mut RecoveredLog) -> Result<(), String> {
 }
 
 /// Recovers the log on a disk after a crash, and once more after a power failure that keeps nothing that isn't durable.
-fn visit(disk: &SimDisk, before: &State, after: &State, power: bool) -> Result<(), String> {
+fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     let mut found = recovered(disk)?;
     if power {
-        let again = recovered(&disk.power_failure(Subset::None))?;
+        let again = recovered(&disk.power_failure(SurvivingChanges::None))?;
         // Torn batches at the end may go with the second recovery.
         let has_same_end = again.end == found.end || !found.log.damage().is_empty();
         if again.start != found.start || !has_same_end || again.batches != found.batches {
-            let served = |log: &RecoveredLog| {
+            let served = |log: &LogAfterCrash| {
                 let batches: Vec<_> = log.batches.iter().map(|batch| (batch.base, batch.next)).collect();
                 format!("{}..{} {batches:?} {:?}", log.start, log.end, log.log.damage())
             };
@@ -271,7 +271,7 @@ fn visit(disk: &SimDisk, before: &State, after: &State, power: bool) -> Result<(
 /// Executes a random script, and checks the log after a crash at each operation of the disk. Returns the number of disk states that were
 /// checked.
 fn campaign(seed: u64) -> Result<usize, String> {
-    let (mut run, script) = (Run::new(seed), script(seed, 16));
+    let (mut run, script) = (ScriptRun::new(seed), script(seed, 16));
     script.iter().for_each(|step| run.step(step));
     let mut visited = 0;
     for (ops, disk) in run.sim.crash_points().enumerate().skip(run.states[0].ops) {
@@ -279,7 +279,8 @@ fn campaign(seed: u64) -> Result<usize, String> {
         let before = &run.states[next - 1];
         let after = run.states.get(next).unwrap_or(before);
         let told = |cut: &str, wrong| format!("{wrong}\n{cut}: seed {seed}, {ops} operations, {script:?}");
-        let subsets = [Subset::None, Subset::All, Subset::Random(seed * 1000 + ops as u64)];
+        let subsets =
+            [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(seed * 1000 + ops as u64)];
         for subset in subsets {
             visit(&disk.power_failure(subset), before, after, true)
                 .map_err(|wrong| told(&format!("{subset:?}"), wrong))?;

@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use host::{Disk, SimDisk};
 use proptest::prelude::*;
 use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionResult};
 
 use super::{MEMORY, RULES, begin_segment, compact, header, keyed, put, records, try_compact};
 use crate::tests::support::*;
-use crate::tests::transactions::{committed, end, enrol};
+use crate::tests::transactions::{committed, end, verify_transaction};
 use crate::{CompactionError, CompactionMemory, CompactionRun, LastStop, Log, LogConfig, LogReader};
 
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +45,7 @@ fn action() -> impl Strategy<Value = Action> {
 
 /// The records that were committed, by offset, and those of open transactions.
 #[derive(Default)]
-struct Model {
+struct TransactionModel {
     start: i64,
     next: i64,
     now: i64,
@@ -54,13 +54,13 @@ struct Model {
     visible: BTreeMap<i64, u8>,
 }
 
-impl Model {
+impl TransactionModel {
     fn run(&mut self, log: &mut Log, action: Action) {
         let mut builder = BatchBuilder::new(Compression::None);
         match action {
             Action::Write(id, key) => {
                 let sequence = self.sequences.entry(id).or_default();
-                enrol(log, id, *sequence);
+                verify_transaction(log, id, *sequence);
                 builder.producer(ProducerId(id), ProducerEpoch(0), *sequence).transactional(true);
                 put(&mut builder, &[(&key.to_string(), Some("value"))]);
                 append(log, &[builder.build()]);
@@ -149,14 +149,14 @@ proptest! {
     #[test]
     fn consumers_get_the_last_committed_record_of_each_key(actions in prop::collection::vec(action(), 1..120)) {
         let sim = SimDisk::new();
-        let (mut log, mut model) = (create(&sim, small()), Model::default());
+        let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
         for action in actions {
             model.run(&mut log, action);
             model.check(&log.reader())?;
         }
         model.check(&open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash).reader())?;
         log.flush().unwrap();
-        model.check(&open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure).reader())?;
+        model.check(&open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure).reader())?;
         log.close().unwrap();
         model.check(&open(&sim, small(), LastStop::Clean).reader())?;
     }
@@ -164,14 +164,14 @@ proptest! {
 
 /// Recovers the log after a crash at each operation of a compaction, and after a second crash at each operation of some of those
 /// recoveries. All records were on disk before, so each state must have them.
-fn check_crashes(sim: &SimDisk, model: &Model) -> Result<(), TestCaseError> {
+fn check_crashes(sim: &SimDisk, model: &TransactionModel) -> Result<(), TestCaseError> {
     let recovered = |disk: &SimDisk, stop| model.check(&open(disk, small(), stop).reader());
     for (ops, crashed) in sim.crash_points().enumerate() {
-        for subset in [Subset::None, Subset::All, Subset::Random(ops as u64)] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
             let disk = crashed.power_failure(subset);
             recovered(&disk, LastStop::PowerFailure)?;
             for (again, crashed) in disk.crash_points().enumerate().skip(ops % 16).step_by(16) {
-                recovered(&crashed.power_failure(Subset::Random(again as u64)), LastStop::PowerFailure)?;
+                recovered(&crashed.power_failure(SurvivingChanges::Random(again as u64)), LastStop::PowerFailure)?;
             }
         }
         recovered(&crashed, LastStop::ProcessCrash)?;
@@ -185,7 +185,7 @@ proptest! {
     #[test]
     fn no_crash_of_a_compaction_changes_what_is_committed(actions in prop::collection::vec(action(), 20..70)) {
         let sim = SimDisk::new();
-        let (mut log, mut model) = (create(&sim, small()), Model::default());
+        let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
         for action in actions {
             log.flush().unwrap();
             log.dir().write_checkpoints().unwrap();
@@ -206,7 +206,7 @@ fn a_lost_index_of_aborted_transactions_costs_no_committed_record() {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         append(&mut log, &[keyed(Compression::None, &[("key", Some("committed"))])]);
-        enrol(&mut log, 1, 0);
+        verify_transaction(&mut log, 1, 0);
         let mut aborted = BatchBuilder::new(Compression::None);
         aborted.producer(ProducerId(1), ProducerEpoch(0), 0).transactional(true);
         put(&mut aborted, &[("key", Some("aborted"))]);
@@ -234,7 +234,7 @@ fn a_lost_index_of_aborted_transactions_costs_no_committed_record() {
 
 /// Appends a record of the key `key` to the transaction of producer 1.
 fn write(log: &mut Log, sequence: i32, key: &str) {
-    enrol(log, 1, sequence);
+    verify_transaction(log, 1, sequence);
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(ProducerId(1), ProducerEpoch(0), sequence).transactional(true);
     put(&mut builder, &[(key, Some("value"))]);

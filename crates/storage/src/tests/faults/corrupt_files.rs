@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use host::{Disk, Open, Rng, SimDisk};
+use host::{Disk, OpenMode, Rng, SimDisk};
 use record::{Batch, BatchHeader, Compression, HEADER_LEN, Offset};
 
 use crate::tests::support::*;
@@ -12,7 +12,7 @@ use crate::{AppendOutcome, LastStop, Log, LogDir, LogReader, ReadError};
 /// A log with the batches that were written to it.
 struct WrittenLog {
     sim: SimDisk,
-    batches: Vec<Expected>,
+    batches: Vec<ExpectedBatch>,
     log_start: Offset,
 }
 
@@ -56,11 +56,11 @@ fn all_files(sim: &SimDisk) -> Vec<PathBuf> {
 }
 
 /// Returns the result of reading from each offset of the log: a batch, or `None` for damage.
-fn served(log: &Log) -> Result<Vec<Option<Expected>>, String> {
+fn served(log: &Log) -> Result<Vec<Option<ExpectedBatch>>, String> {
     served_from(log, log.reader().log_start_offset())
 }
 
-fn served_from(log: &Log, mut from: Offset) -> Result<Vec<Option<Expected>>, String> {
+fn served_from(log: &Log, mut from: Offset) -> Result<Vec<Option<ExpectedBatch>>, String> {
     let reader = log.reader();
     let mut found = Vec::new();
     while from < reader.end().offset {
@@ -77,7 +77,7 @@ fn served_from(log: &Log, mut from: Offset) -> Result<Vec<Option<Expected>>, Str
                 // It may claim millions of offsets. The first ones are enough, because the log has no more records than that.
                 let is_exhausted = from.0.saturating_sub(header.base_offset.0) > 100;
                 from = if is_right || is_exhausted { header.next_offset() } else { from + 1 };
-                found.push(Some(Expected { base: header.base_offset.0, next: header.next_offset().0, bytes }));
+                found.push(Some(ExpectedBatch { base: header.base_offset.0, next: header.next_offset().0, bytes }));
             }
             Err(ReadError::Corrupt { .. }) => {
                 found.push(None);
@@ -108,10 +108,10 @@ fn has_no_batch_behind(reader: &LogReader, from: Offset) -> bool {
 ///
 /// No checksum covers the base offset and the epoch. If one of them changes in a segment that recovery doesn't verify, nobody can
 /// notice. So they are not compared if `is_stamp_whole` is `false`.
-fn is_as_written(written: &WrittenLog, served: &[Option<Expected>], is_stamp_whole: bool) -> Result<(), String> {
+fn is_as_written(written: &WrittenLog, served: &[Option<ExpectedBatch>], is_stamp_whole: bool) -> Result<(), String> {
     for batch in served.iter().flatten() {
         let is_crc_wrong = !Batch::parse(&batch.bytes).is_ok_and(|batch| batch.crc_ok());
-        let is_same = |wanted: &Expected| match is_stamp_whole {
+        let is_same = |wanted: &ExpectedBatch| match is_stamp_whole {
             true => wanted == batch,
             false => wanted.bytes[16..] == batch.bytes[16..],
         };
@@ -168,7 +168,7 @@ fn mutate(rng: &Rng, sim: &SimDisk, path: &Path) -> String {
 }
 
 fn rewrite(disk: &Disk, path: &Path, bytes: &[u8]) {
-    let file = disk.open(path, Open::Create).unwrap();
+    let file = disk.open(path, OpenMode::Create).unwrap();
     file.set_len(0).unwrap();
     file.write_all_at(bytes, 0).unwrap();
 }
@@ -203,7 +203,7 @@ fn no_flipped_bit_serves_a_wrong_record() {
             let sim = if round % 2 == 0 || closed {
                 written.sim.fork_after_process_crash()
             } else {
-                written.sim.power_failure(host::sim::Subset::All)
+                written.sim.power_failure(host::sim::SurvivingChanges::All)
             };
             let len = Disk::sim(sim.clone()).metadata_len(path).unwrap();
             if len == 0 {
@@ -228,7 +228,7 @@ fn no_flipped_bit_serves_a_wrong_record() {
 }
 
 /// Returns the written batches that end above the log start offset, which readers must get.
-fn wanted(written: &WrittenLog) -> impl Iterator<Item = Expected> {
+fn wanted(written: &WrittenLog) -> impl Iterator<Item = ExpectedBatch> {
     written.batches.iter().filter(|batch| Offset(batch.next) > written.log_start).cloned()
 }
 

@@ -8,57 +8,57 @@ use host::sim::CrashModel;
 use host::{Disk, SimDisk};
 use record::Compression;
 
-use crate::planted_bugs::{self, Bug};
+use crate::planted_bugs::{self, PlantedBug};
 use crate::tests::support::*;
 use crate::{AppendOutcome, LastStop, Log, LogDir, ReadError};
 
-type Verdict = Result<(), String>;
+type CheckResult = Result<(), String>;
 
 /// The number of batches that must survive a crash after the first `ops` operations of the disk.
-struct Promise {
+struct Acknowledgement {
     ops: usize,
     batches: usize,
 }
 
-struct Story {
+struct CrashScenario {
     sim: SimDisk,
     batches: Vec<Vec<u8>>,
     /// For each acknowledged append, the number of batches that must survive the death of the process from then on.
-    acknowledged: Vec<Promise>,
+    acknowledged: Vec<Acknowledgement>,
     /// For each flush, the number of batches that must survive a power failure from then on.
-    durable: Vec<Promise>,
+    durable: Vec<Acknowledgement>,
 }
 
 /// Appends nine batches over several segments to a log on a disk with the guarantees `promises`, with a flush after every
 /// `flush_every` batches. Returns the disk and the batches, with the number of those that must survive a crash at each moment.
-fn story(promises: CrashModel, flush_every: usize) -> Story {
+fn story(promises: CrashModel, flush_every: usize) -> CrashScenario {
     let sim = SimDisk::with_crash_model(promises);
     let mut log = create(&sim, small());
-    let (mut acknowledged, mut durable) = (vec![Promise { ops: sim.op_count(), batches: 0 }], Vec::new());
-    durable.push(Promise { ops: sim.op_count(), batches: 0 });
+    let (mut acknowledged, mut durable) = (vec![Acknowledgement { ops: sim.op_count(), batches: 0 }], Vec::new());
+    durable.push(Acknowledgement { ops: sim.op_count(), batches: 0 });
     let batches: Vec<_> = (0..9).map(|index| batch(Compression::None, &[index], 60 + 20 * index as usize)).collect();
     for (index, bytes) in batches.iter().enumerate() {
         append(&mut log, std::slice::from_ref(bytes));
-        acknowledged.push(Promise { ops: sim.op_count(), batches: index + 1 });
+        acknowledged.push(Acknowledgement { ops: sim.op_count(), batches: index + 1 });
         if (index + 1) % flush_every == 0 {
             log.flush().unwrap();
-            durable.push(Promise { ops: sim.op_count(), batches: index + 1 });
+            durable.push(Acknowledgement { ops: sim.op_count(), batches: index + 1 });
         }
     }
-    Story { sim, batches, acknowledged, durable }
+    CrashScenario { sim, batches, acknowledged, durable }
 }
 
-fn promised(promises: &[Promise], ops: usize) -> Option<usize> {
+fn promised(promises: &[Acknowledgement], ops: usize) -> Option<usize> {
     promises.iter().rev().find(|promise| promise.ops <= ops).map(|promise| promise.batches)
 }
 
 /// Opens the log on the disk `sim` as after a power failure, and returns all batches that it serves, or `None` if there is no
 /// log.
-fn recovered(sim: &SimDisk) -> Result<Option<Vec<Expected>>, String> {
+fn recovered(sim: &SimDisk) -> Result<Option<Vec<ExpectedBatch>>, String> {
     recovered_after(sim, LastStop::PowerFailure)
 }
 
-fn recovered_after(sim: &SimDisk, stop: LastStop) -> Result<Option<Vec<Expected>>, String> {
+fn recovered_after(sim: &SimDisk, stop: LastStop) -> Result<Option<Vec<ExpectedBatch>>, String> {
     if !Disk::sim(sim.clone()).exists(std::path::Path::new("/data").join(NAME).as_path()).unwrap() {
         return Ok(None);
     }
@@ -75,7 +75,7 @@ fn recovered_after(sim: &SimDisk, stop: LastStop) -> Result<Option<Vec<Expected>
                     return Err(format!("a hidden gap: asked for {from}, got {}", header.base_offset));
                 }
                 from = header.next_offset();
-                found.push(Expected { base: header.base_offset.0, next: from.0, bytes });
+                found.push(ExpectedBatch { base: header.base_offset.0, next: from.0, bytes });
             }
             // Damage is reported, not hidden. The batches behind it are found by trying one offset after the other.
             Err(ReadError::Corrupt { .. }) => from = from + 1,
@@ -86,7 +86,7 @@ fn recovered_after(sim: &SimDisk, stop: LastStop) -> Result<Option<Vec<Expected>
 }
 
 /// Checks that every served batch in `found` was appended, and that the first `promised` batches are served.
-fn is_faithful(found: &[Expected], wanted: &[Expected], promised: usize) -> Verdict {
+fn is_faithful(found: &[ExpectedBatch], wanted: &[ExpectedBatch], promised: usize) -> CheckResult {
     if let Some(wrong) = found.iter().find(|batch| !wanted.contains(batch)) {
         return Err(format!("the batch at {} was never written like this", wrong.base));
     }
@@ -97,7 +97,7 @@ fn is_faithful(found: &[Expected], wanted: &[Expected], promised: usize) -> Verd
 }
 
 /// Checks that a killed process loses no acknowledged record.
-fn check_process_crash() -> Verdict {
+fn check_process_crash() -> CheckResult {
     let story = story(CrashModel::Posix, 4);
     let wanted = expected(&story.batches, 0);
     for (ops, crashed) in story.sim.crash_points().enumerate() {
@@ -117,7 +117,7 @@ fn check_process_crash() -> Verdict {
 
 /// Checks, on a disk with the guarantees `promises`, that a power failure takes no flushed record, and that a second one takes
 /// nothing that was served after the first.
-fn check_power_failure(promises: CrashModel) -> Verdict {
+fn check_power_failure(promises: CrashModel) -> CheckResult {
     let story = story(promises, 2);
     let wanted = expected(&story.batches, 0);
     for (ops, crashed) in story.sim.crash_points().enumerate() {
@@ -126,7 +126,7 @@ fn check_power_failure(promises: CrashModel) -> Verdict {
             let cut = crashed.power_failure(subset);
             let found = recovered(&cut)?.ok_or("the log is gone")?;
             is_faithful(&found, &wanted, promised).map_err(|wrong| format!("{wrong}: {ops} operations, {subset:?}"))?;
-            for second in [host::sim::Subset::None, host::sim::Subset::Random(ops as u64)] {
+            for second in [host::sim::SurvivingChanges::None, host::sim::SurvivingChanges::Random(ops as u64)] {
                 let again = recovered(&cut.power_failure(second))?.ok_or("the log is gone")?;
                 if again != found {
                     return Err(format!(
@@ -140,7 +140,7 @@ fn check_power_failure(promises: CrashModel) -> Verdict {
 }
 
 /// Checks that the last five batches of a producer are recognised when they are sent again, and the one before is not.
-fn check_window() -> Verdict {
+fn check_window() -> CheckResult {
     let sim = SimDisk::new();
     let mut log = create(&sim, small());
     for index in 0..8 {
@@ -169,11 +169,11 @@ fn the_last_five_batches_of_a_producer_are_recognised() {
 
 #[test]
 fn planted_bugs_are_found() {
-    let found = planted_bugs::with(Bug::AckBeforeWrite, check_process_crash);
+    let found = planted_bugs::with(PlantedBug::AckBeforeWrite, check_process_crash);
     assert!(found.is_err(), "acknowledged before written");
-    let found = planted_bugs::with(Bug::SkipDirectoryFsync, || check_power_failure(CrashModel::Posix));
+    let found = planted_bugs::with(PlantedBug::SkipDirectoryFsync, || check_power_failure(CrashModel::Posix));
     assert!(found.is_err(), "names are not durable");
-    let found = planted_bugs::with(Bug::DedupWindowOffByOne, check_window);
+    let found = planted_bugs::with(PlantedBug::DedupWindowOffByOne, check_window);
     assert!(found.is_err(), "one batch too few is recognised");
 }
 
@@ -184,7 +184,7 @@ fn the_mark_of_a_clean_stop_is_removed_before_anything_is_written() {
     log.close().unwrap();
     let dir = log_dir(&sim);
     dir.mark_clean_shutdown().unwrap();
-    let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::Subset::None)), "/data".into());
+    let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::SurvivingChanges::None)), "/data".into());
     assert_eq!(cut().begin_session().unwrap(), LastStop::Clean);
     assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
     assert_eq!(cut().begin_session().unwrap(), LastStop::PowerFailure);

@@ -1,7 +1,7 @@
 //! Tests that a log loses no acknowledged record when calls of the disk fail, and acknowledges nothing after a failed write.
 
 use host::SimDisk;
-use host::sim::{Failure, Fault, OpKind};
+use host::sim::{Fault, InjectedFailure, OpKind};
 use record::Compression;
 
 use crate::tests::support::*;
@@ -17,7 +17,7 @@ fn after_a_failed_write_nothing_is_acknowledged_and_nothing_more_is_written() {
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
     let (reader, before) = (log.reader(), log.reader().end());
-    sim.inject(Fault::next(OpKind::Write, Failure::Io));
+    sim.inject(Fault::next(OpKind::Write, InjectedFailure::Io));
     assert!(matches!(try_append(&mut log, &one()), Err(AppendError::Io(_))));
     assert_eq!(reader.end(), before);
     let ops = sim.op_count();
@@ -38,7 +38,7 @@ fn a_failure_anywhere_in_a_roll_or_a_write_loses_nothing_acknowledged() {
         for after in 0..12 {
             let sim = SimDisk::new();
             let mut log = create(&sim, small());
-            sim.inject(Fault::next(kind, Failure::Io).after(after));
+            sim.inject(Fault::next(kind, InjectedFailure::Io).after(after));
             let mut acknowledged = Vec::new();
             while acknowledged.len() < 20 && try_append(&mut log, &one()).is_ok() {
                 acknowledged.extend(one());
@@ -57,7 +57,7 @@ fn a_full_disk_refuses_an_append_and_takes_the_next_one_when_there_is_room() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     // The first call asks for more space than needed, the second one only for what is needed.
-    sim.inject(Fault::next(OpKind::Allocate, Failure::NoSpace).times(2));
+    sim.inject(Fault::next(OpKind::Allocate, InjectedFailure::NoSpace).times(2));
     assert!(matches!(try_append(&mut log, &[sequenced(1, 0, 0, 2)]), Err(AppendError::StorageFull)));
     let outcomes = try_append(&mut log, &[sequenced(1, 0, 0, 2)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Appended { base_offset: record::Offset(0) }]);
@@ -68,7 +68,7 @@ fn short_writes_are_continued() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(OpKind::Write, Failure::Short(7)).times(5));
+    sim.inject(Fault::next(OpKind::Write, InjectedFailure::Short(7)).times(5));
     append(&mut log, &one());
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&[one(), one()].concat(), 0));
 }
@@ -78,7 +78,7 @@ fn a_failed_sync_is_not_tried_again() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     assert!(matches!(log.flush(), Err(CloseError::Io(_))));
     assert!(matches!(log.flush(), Err(CloseError::Failed(_))));
 }

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use host::sim::Subset;
-use host::{Disk, Open, SimDisk};
+use host::sim::SurvivingChanges;
+use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, Offset, Timestamp};
 
 use crate::tests::support::*;
@@ -31,7 +31,7 @@ fn written(config: LogConfig, count: usize) -> SimDisk {
 }
 
 fn log_file(sim: &SimDisk, segment: usize) -> host::File {
-    Disk::sim(sim.clone()).open(&files(sim, ".log")[segment], Open::ReadWrite).unwrap()
+    Disk::sim(sim.clone()).open(&files(sim, ".log")[segment], OpenMode::ReadWrite).unwrap()
 }
 
 /// Checks that the log consists of the first `kept` batches without damage, also after more starts and a power failure, and that
@@ -44,7 +44,7 @@ fn assert_ends_after(sim: &SimDisk, config: &LogConfig, kept: usize, what: &str)
         assert_eq!(log.damage(), [], "{what}");
         assert!(read_all(&log.reader()).unwrap() == wanted, "{what}: ends at {}", log.reader().end().offset);
         drop(log);
-        sim = sim.power_failure(Subset::None);
+        sim = sim.power_failure(SurvivingChanges::None);
     }
     let mut log = open(&sim, config.clone(), LastStop::PowerFailure);
     assert_eq!(append(&mut log, &batches(1)), Offset(kept as i64), "{what}");
@@ -111,7 +111,7 @@ fn ending_a_log_at_a_gap_survives_any_crash() {
     drop(open(&sim, small(), LastStop::PowerFailure));
     assert!(sim.op_count() > before + 9, "three segments of three files were removed");
     for (ops, crashed) in sim.crash_points().enumerate().skip(before) {
-        for subset in [Subset::None, Subset::All] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All] {
             assert_ends_after(
                 &crashed.power_failure(subset),
                 &small(),
@@ -142,7 +142,7 @@ fn batches_behind_a_gap_are_kept_in_quarantine() {
         shorten(&sim, "zeros");
         let behind = contents(&sim, &files(&sim, ".log")[1..]);
         let (all, kept) = (expected(&batches(3), 0), expected(&batches(2), 0));
-        let bytes = |batches: &[Expected]| batches.iter().map(|batch| batch.bytes.len()).sum::<usize>();
+        let bytes = |batches: &[ExpectedBatch]| batches.iter().map(|batch| batch.bytes.len()).sum::<usize>();
         let tail = bytes(&all) - bytes(&kept);
         let mut log = open(&sim, small(), LastStop::PowerFailure);
         assert_eq!(log.reader().end().offset, Offset(2));
@@ -363,7 +363,7 @@ fn flush_messages_1_syncs_a_segment_before_the_next_one_begins() {
     for flush_messages in [1, 2] {
         let config = LogConfig { flush_messages, ..small() };
         let sim = written(config.clone(), 12);
-        let cut = sim.power_failure(Subset::None);
+        let cut = sim.power_failure(SurvivingChanges::None);
         let log = open(&cut, config, LastStop::PowerFailure);
         let kept = if flush_messages == 1 { 9 } else { 2 };
         assert_eq!((log.damage(), log.reader().end().offset), (vec![], Offset(kept)), "{flush_messages}");

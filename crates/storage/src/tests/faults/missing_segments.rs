@@ -1,6 +1,6 @@
 //! Tests that a log goes on without a segment whose file somebody removed: the other segments are served and expire.
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
 use crate::tests::support::*;
@@ -52,7 +52,7 @@ fn readers_at_a_gap_without_records_behind_go_on_with_the_next_one() {
     let segments = files(&sim, ".log");
     assert_eq!(segments.len(), 3);
     let disk = Disk::sim(sim.clone());
-    disk.open(&segments[0].with_file_name("00000000000000000003.log"), Open::CreateNew).unwrap();
+    disk.open(&segments[0].with_file_name("00000000000000000003.log"), OpenMode::CreateNew).unwrap();
     disk.remove_file(&segments[2]).unwrap();
     for stop in [LastStop::ProcessCrash, LastStop::Clean] {
         let sim = sim.fork_after_process_crash();

@@ -3,7 +3,7 @@
 //!
 //! `OTTLA_CRASH_STATES` sets how many states of the disk are recovered.
 
-use host::sim::{CrashModel, Failure, Fault, OpKind, Subset};
+use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
 use host::{Disk, Rng, SimDisk};
 use record::{Offset, Timestamp};
 
@@ -12,7 +12,7 @@ use crate::{AppendError, AppendOutcome, Log, LogDir, ReadError};
 
 /// The operations of a random script, which a log executes.
 #[derive(Clone, Debug)]
-enum Step {
+enum ScriptStep {
     Append(usize),
     Flush,
     /// Deletes the records below this offset, as DeleteRecords does.
@@ -30,10 +30,10 @@ enum Step {
 
 /// The expected content of a log after the first `ops` operations of the disk, and the part that survives a crash.
 #[derive(Clone, Debug)]
-struct State {
+struct ExpectedState {
     ops: usize,
     /// All batches that the log must have, including those below its start.
-    batches: Vec<Expected>,
+    batches: Vec<ExpectedBatch>,
     start: i64,
     end: i64,
     /// The lowest log start offset that the log may have after a crash.
@@ -43,35 +43,35 @@ struct State {
 }
 
 /// A log that executes a script, with the expected state after each step.
-struct Run {
+struct ScriptRun {
     sim: SimDisk,
     dir: std::sync::Arc<LogDir>,
     log: Option<Log>,
     retired: Vec<std::path::PathBuf>,
-    states: Vec<State>,
+    states: Vec<ExpectedState>,
 }
 
 /// The number of records in each batch. The sequence number of a batch is its index times this.
 const RECORDS: i64 = 2;
 
-impl State {
-    fn after(&self, step: &Step) -> State {
+impl ExpectedState {
+    fn after(&self, step: &ScriptStep) -> ExpectedState {
         let mut next = self.clone();
         match step {
-            Step::Append(_) => unreachable!("needs the bytes"),
-            Step::Flush => next.durable_end = self.end,
-            Step::Advance(to) | Step::Expire(to) => {
+            ScriptStep::Append(_) => unreachable!("needs the bytes"),
+            ScriptStep::Flush => next.durable_end = self.end,
+            ScriptStep::Advance(to) | ScriptStep::Expire(to) => {
                 next.start = self.start.max(*to.min(&self.end));
                 next.durable_end = self.durable_end.max(next.start);
-                if matches!(step, Step::Advance(_)) {
+                if matches!(step, ScriptStep::Advance(_)) {
                     next.durable_start = self.durable_start.max(*to.min(&self.end));
                 }
             }
-            Step::Checkpoint => next.durable_start = self.start,
-            Step::Truncate(to) => next.truncate(*to),
-            Step::Sweep => {}
-            Step::Restart => (next.durable_start, next.durable_end) = (self.start, self.end),
-            Step::Delete => next.exists = false,
+            ScriptStep::Checkpoint => next.durable_start = self.start,
+            ScriptStep::Truncate(to) => next.truncate(*to),
+            ScriptStep::Sweep => {}
+            ScriptStep::Restart => (next.durable_start, next.durable_end) = (self.start, self.end),
+            ScriptStep::Delete => next.exists = false,
         }
         next
     }
@@ -91,23 +91,23 @@ impl State {
     }
 }
 
-impl Run {
-    fn new(promises: CrashModel) -> Run {
+impl ScriptRun {
+    fn new(promises: CrashModel) -> ScriptRun {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
         let log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
         let (start, end, durable_start, durable_end) = (0, 0, 0, 0);
         let ops = sim.op_count();
-        let state = State { ops, batches: Vec::new(), start, end, durable_start, durable_end, exists: true };
-        Run { sim, dir, log: Some(log), retired: Vec::new(), states: vec![state] }
+        let state = ExpectedState { ops, batches: Vec::new(), start, end, durable_start, durable_end, exists: true };
+        ScriptRun { sim, dir, log: Some(log), retired: Vec::new(), states: vec![state] }
     }
 
-    fn now(&self) -> &State {
+    fn now(&self) -> &ExpectedState {
         self.states.last().unwrap()
     }
 
     /// Returns `count` batches as producer 1 sends them, and the state after appending them.
-    fn appended(&self, count: usize) -> (Vec<Vec<u8>>, State) {
+    fn appended(&self, count: usize) -> (Vec<Vec<u8>>, ExpectedState) {
         let state = self.now();
         let placed = state.batches.len() as i64;
         // A restarted log knows no producers and accepts any sequence number.
@@ -120,9 +120,9 @@ impl Run {
     }
 
     /// Executes a step of the script. If the step fails, returns the state to which it should have led.
-    fn step(&mut self, step: &Step) -> Result<(), Box<State>> {
+    fn step(&mut self, step: &ScriptStep) -> Result<(), Box<ExpectedState>> {
         let (bytes, mut next) = match step {
-            Step::Append(count) => self.appended(*count),
+            ScriptStep::Append(count) => self.appended(*count),
             step => (Vec::new(), self.now().after(step)),
         };
         let done = self.perform(step, &bytes);
@@ -134,31 +134,31 @@ impl Run {
         Ok(())
     }
 
-    fn perform(&mut self, step: &Step, bytes: &[Vec<u8>]) -> Option<()> {
+    fn perform(&mut self, step: &ScriptStep, bytes: &[Vec<u8>]) -> Option<()> {
         let log = self.log.as_mut()?;
         match step {
-            Step::Append(_) => match try_append(log, bytes) {
+            ScriptStep::Append(_) => match try_append(log, bytes) {
                 // The log is unchanged, and the append succeeds once there is room.
                 Err(AppendError::StorageFull) => drop(try_append(log, bytes).ok()?),
                 done => drop(done.ok()?),
             },
-            Step::Flush => log.flush().ok()?,
-            Step::Advance(to) => self.retired.extend(log.advance_start(Offset(*to), NOW).ok()?),
-            Step::Expire(to) => self.retired.extend(log.expire_to(Offset(*to), NOW).ok()?),
-            Step::Truncate(to) => self.retired.extend(log.truncate_to(Offset(*to)).ok()?),
-            Step::Checkpoint => self.dir.write_checkpoints().ok()?,
-            Step::Sweep => {
+            ScriptStep::Flush => log.flush().ok()?,
+            ScriptStep::Advance(to) => self.retired.extend(log.advance_start(Offset(*to), NOW).ok()?),
+            ScriptStep::Expire(to) => self.retired.extend(log.expire_to(Offset(*to), NOW).ok()?),
+            ScriptStep::Truncate(to) => self.retired.extend(log.truncate_to(Offset(*to)).ok()?),
+            ScriptStep::Checkpoint => self.dir.write_checkpoints().ok()?,
+            ScriptStep::Sweep => {
                 let disk = Disk::sim(self.sim.clone());
                 self.retired.drain(..).for_each(|path| drop(disk.remove_file(&path)));
             }
-            Step::Restart => {
+            ScriptStep::Restart => {
                 self.log.take()?.close().ok()?;
                 self.dir.mark_clean_shutdown().ok()?;
                 self.dir = std::sync::Arc::new(LogDir::new(Disk::sim(self.sim.clone()), "/data".into()));
                 let stop = self.dir.begin_session().ok()?;
                 self.log = Some(Log::open(&self.dir, NAME, small(), stop).ok()?);
             }
-            Step::Delete => {
+            ScriptStep::Delete => {
                 let deleted = self.log.take()?.mark_deleted().ok()?;
                 Disk::sim(self.sim.clone()).remove_dir_all(&deleted).ok()?;
             }
@@ -168,41 +168,41 @@ impl Run {
 }
 
 /// Returns a script of `steps` random steps, followed by the deletion of the log.
-fn script(seed: u64, steps: usize) -> Vec<Step> {
+fn script(seed: u64, steps: usize) -> Vec<ScriptStep> {
     let rng = Rng::seeded(seed);
     let mut end = 0;
-    let mut script: Vec<Step> = (0..steps)
+    let mut script: Vec<ScriptStep> = (0..steps)
         .map(|_| match rng.below(16) {
             0..7 => {
                 let count = 1 + rng.below(5) as usize;
                 end += count as i64 * RECORDS;
-                Step::Append(count)
+                ScriptStep::Append(count)
             }
-            7..9 => Step::Flush,
-            9 => Step::Advance(rng.below(end as u64 + 2) as i64),
-            10..12 => Step::Expire(rng.below(end as u64 + 2) as i64),
+            7..9 => ScriptStep::Flush,
+            9 => ScriptStep::Advance(rng.below(end as u64 + 2) as i64),
+            10..12 => ScriptStep::Expire(rng.below(end as u64 + 2) as i64),
             12 => {
                 let to = end - rng.below(end as u64 / 2 + 2) as i64;
                 end = to.max(0);
-                Step::Truncate(end)
+                ScriptStep::Truncate(end)
             }
-            13 => Step::Checkpoint,
-            14 => Step::Sweep,
-            _ => Step::Restart,
+            13 => ScriptStep::Checkpoint,
+            14 => ScriptStep::Sweep,
+            _ => ScriptStep::Restart,
         })
         .collect();
-    script.push(Step::Delete);
+    script.push(ScriptStep::Delete);
     script
 }
 
 /// The content that a log has when it is opened after a crash.
-struct RecoveredLog {
+struct LogAfterCrash {
     start: i64,
-    batches: Vec<Expected>,
+    batches: Vec<ExpectedBatch>,
     log: Log,
 }
 
-fn recovered(sim: &SimDisk) -> Result<Option<RecoveredLog>, String> {
+fn recovered(sim: &SimDisk) -> Result<Option<LogAfterCrash>, String> {
     let dir = log_dir(sim);
     if !dir.disk().exists(&dir.path().join(NAME)).unwrap() {
         return Ok(None);
@@ -221,21 +221,21 @@ fn recovered(sim: &SimDisk) -> Result<Option<RecoveredLog>, String> {
                     return Err(format!("a hidden gap: asked for {from}, got {}", header.base_offset));
                 }
                 from = header.next_offset();
-                batches.push(Expected { base: header.base_offset.0, next: from.0, bytes });
+                batches.push(ExpectedBatch { base: header.base_offset.0, next: from.0, bytes });
             }
             // Damage is reported, not hidden.
             Err(ReadError::Corrupt { .. }) => from = from + 1,
             other => return Err(format!("{from}: {other:?}")),
         }
     }
-    Ok(Some(RecoveredLog { start: start.0, batches, log }))
+    Ok(Some(LogAfterCrash { start: start.0, batches, log }))
 }
 
 /// Checks the content of a log after a crash between two states. Everything that both states promise must be there, and nothing
 /// that neither state has. If `power` is `true`, the crash was a power failure, which may take all records that were not durable.
-fn check(found: &RecoveredLog, before: &State, after: &State, power: bool) -> Result<(), String> {
-    let RecoveredLog { start, batches, .. } = found;
-    let known = |batch: &Expected| before.batches.contains(batch) || after.batches.contains(batch);
+fn check(found: &LogAfterCrash, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
+    let LogAfterCrash { start, batches, .. } = found;
+    let known = |batch: &ExpectedBatch| before.batches.contains(batch) || after.batches.contains(batch);
     if let Some(wrong) = batches.iter().find(|batch| !known(batch)) {
         return Err(format!("the batch at {} was never written like this", wrong.base));
     }
@@ -245,8 +245,9 @@ fn check(found: &RecoveredLog, before: &State, after: &State, power: bool) -> Re
         return Err(format!("the log begins at {start}, not in {earliest_start}..={latest_start}"));
     }
     let durable_end = if power { before.durable_end.min(after.durable_end) } else { i64::MAX };
-    let promised =
-        |batch: &&Expected| after.batches.contains(batch) && batch.next > latest_start && batch.next <= durable_end;
+    let promised = |batch: &&ExpectedBatch| {
+        after.batches.contains(batch) && batch.next > latest_start && batch.next <= durable_end
+    };
     match before.batches.iter().filter(promised).find(|batch| !batches.contains(batch)) {
         Some(lost) => Err(format!("offset {} was promised and is lost", lost.base)),
         None => Ok(()),
@@ -254,8 +255,8 @@ fn check(found: &RecoveredLog, before: &State, after: &State, power: bool) -> Re
 }
 
 /// Checks that a log recognises the last batches of its producer when they are sent again, and accepts the producer's next one.
-fn check_window(found: &mut RecoveredLog) -> Result<(), String> {
-    let sequence = |batch: &Expected| record::Batch::parse(&batch.bytes).unwrap().header().base_sequence;
+fn check_window(found: &mut LogAfterCrash) -> Result<(), String> {
+    let sequence = |batch: &ExpectedBatch| record::Batch::parse(&batch.bytes).unwrap().header().base_sequence;
     let last: Vec<i32> = found.batches.iter().rev().take(5).map(sequence).collect();
     let Some(newest) = last.first() else { return Ok(()) };
     let again: Vec<_> = last.iter().rev().map(|sequence| sequenced(1, 0, *sequence, RECORDS as usize)).collect();
@@ -271,7 +272,7 @@ fn check_window(found: &mut RecoveredLog) -> Result<(), String> {
 
 /// Recovers the log on a disk after a crash, and checks its content against the states before and after the interrupted step.
 /// `power` tells whether the crash was a power failure.
-fn visit(disk: &SimDisk, before: &State, after: &State, power: bool) -> Result<(), String> {
+fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     match recovered(disk)? {
         None if after.exists => Err("the log is gone".into()),
         None => Ok(()),
@@ -280,7 +281,7 @@ fn visit(disk: &SimDisk, before: &State, after: &State, power: bool) -> Result<(
         Some(mut found) => {
             check(&found, before, after, power)?;
             if power {
-                let again = recovered(&disk.power_failure(Subset::None))?.ok_or("the log is gone")?;
+                let again = recovered(&disk.power_failure(SurvivingChanges::None))?.ok_or("the log is gone")?;
                 let same = again.start == found.start && again.batches == found.batches;
                 return if same {
                     Ok(())
@@ -301,7 +302,7 @@ fn states_wanted(default: usize) -> usize {
 /// number of disk states that were checked.
 fn campaign(seed: u64) -> Result<usize, String> {
     let promises = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
-    let mut run = Run::new(promises);
+    let mut run = ScriptRun::new(promises);
     let script = script(seed, 14);
     for step in &script {
         run.step(step).map_err(|_| format!("{step:?} failed"))?;
@@ -312,9 +313,9 @@ fn campaign(seed: u64) -> Result<usize, String> {
         let before = &run.states[next - 1];
         let after = run.states.get(next).unwrap_or(before);
         let told = |cut: &str, wrong| format!("{wrong}\n{cut}: seed {seed}, {ops} operations, {script:?}");
-        let subsets: Vec<_> = [Subset::None, Subset::All]
+        let subsets: Vec<_> = [SurvivingChanges::None, SurvivingChanges::All]
             .into_iter()
-            .chain((0..3).map(|index| Subset::Random(seed * 1000 + ops as u64 * 3 + index)))
+            .chain((0..3).map(|index| SurvivingChanges::Random(seed * 1000 + ops as u64 * 3 + index)))
             .collect();
         for subset in &subsets {
             visit(&disk.power_failure(*subset), before, after, true)
@@ -338,8 +339,8 @@ fn no_crash_loses_anything_promised() {
 }
 
 /// Returns a fixed script with every operation, for the tests in which a call fails.
-fn failing_script() -> Vec<Step> {
-    use Step::{Advance, Append, Checkpoint, Expire, Flush, Restart, Sweep, Truncate};
+fn failing_script() -> Vec<ScriptStep> {
+    use ScriptStep::{Advance, Append, Checkpoint, Expire, Flush, Restart, Sweep, Truncate};
     let appends = [Append(3), Append(2), Append(4), Flush, Append(5), Checkpoint, Expire(9), Append(3), Advance(20)];
     let rest = [Sweep, Append(2), Truncate(33), Append(4), Flush, Restart, Append(3), Expire(100), Append(6), Flush];
     appends.into_iter().chain(rest).collect()
@@ -348,7 +349,7 @@ fn failing_script() -> Vec<Step> {
 /// Executes a script with every operation until the fault makes a step fail. Checks what the log has if the process is killed
 /// then, and after a power failure.
 fn fail(fault: Fault, label: &str) {
-    let mut run = Run::new(CrashModel::Posix);
+    let mut run = ScriptRun::new(CrashModel::Posix);
     run.sim.inject(fault);
     let mut after = None;
     for step in failing_script() {
@@ -358,10 +359,10 @@ fn fail(fault: Fault, label: &str) {
         }
     }
     let before = run.now();
-    let (step, after) = after.unwrap_or((Step::Sweep, before.clone()));
+    let (step, after) = after.unwrap_or((ScriptStep::Sweep, before.clone()));
     let killed = visit(&run.sim.fork_after_process_crash(), before, &after, false);
     assert_eq!(killed, Ok(()), "killed after {label} in {step:?}");
-    for subset in [Subset::None, Subset::All, Subset::Random(7)] {
+    for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(7)] {
         let cut = visit(&run.sim.power_failure(subset), before, &after, true);
         assert_eq!(cut, Ok(()), "power failure after {label} in {step:?}, {subset:?}");
     }
@@ -371,8 +372,10 @@ fn fail(fault: Fault, label: &str) {
 fn no_failing_call_loses_what_was_promised() {
     use OpKind::{Allocate, Open, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
     let kinds = [Open, Read, Write, SetLen, Sync, SyncDir, Allocate, Rename, Remove];
-    let errors = [Failure::Io, Failure::NoSpace].into_iter().flat_map(|failure| kinds.map(|kind| (kind, failure)));
-    let transfers = [Failure::Interrupted, Failure::Short(1), Failure::Short(7)];
+    let errors = [InjectedFailure::Io, InjectedFailure::NoSpace]
+        .into_iter()
+        .flat_map(|failure| kinds.map(|kind| (kind, failure)));
+    let transfers = [InjectedFailure::Interrupted, InjectedFailure::Short(1), InjectedFailure::Short(7)];
     let transfers = transfers.into_iter().flat_map(|failure| [Read, Write].map(|kind| (kind, failure)));
     for (kind, failure) in errors.chain(transfers) {
         for after in 0..200 {
@@ -388,7 +391,7 @@ fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
             let sim = SimDisk::new();
             let config = crate::LogConfig { flush_messages: 1, ..small() };
             let mut log = create(&sim, config.clone());
-            sim.inject(Fault::next(kind, Failure::Io).after(after).times(u64::MAX));
+            sim.inject(Fault::next(kind, InjectedFailure::Io).after(after).times(u64::MAX));
             let mut acknowledged = Vec::new();
             for index in 0..30 {
                 let bytes = sequenced(1, 0, index * 2, 2);
@@ -404,7 +407,7 @@ fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
                 acknowledged.push(bytes);
             }
             let visible = log.reader().visible_end(&config).offset.0;
-            let found = recovered(&sim.power_failure(Subset::None)).unwrap().unwrap();
+            let found = recovered(&sim.power_failure(SurvivingChanges::None)).unwrap().unwrap();
             let wanted = expected(&acknowledged, 0);
             assert_eq!(found.batches[..wanted.len()], wanted);
             assert!(visible <= found.batches.last().map_or(0, |batch| batch.next), "{kind:?} {after}");
@@ -416,8 +419,8 @@ fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
 /// The checks of recovered logs report a lost batch, a batch at a wrong offset, and a log start offset that is too low.
 #[test]
 fn the_checks_find_a_lost_batch_and_a_lowered_log_start_offset() {
-    let mut run = Run::new(CrashModel::Posix);
-    for step in [Step::Append(4), Step::Append(4), Step::Advance(5)] {
+    let mut run = ScriptRun::new(CrashModel::Posix);
+    for step in [ScriptStep::Append(4), ScriptStep::Append(4), ScriptStep::Advance(5)] {
         run.step(&step).unwrap();
     }
     let state = run.now().clone();
@@ -426,7 +429,7 @@ fn the_checks_find_a_lost_batch_and_a_lowered_log_start_offset() {
     let lost = found.batches.pop().unwrap();
     assert!(check(&found, &state, &state, false).is_err());
     assert_eq!(check(&found, &state, &state, true), Ok(()), "it was not durable");
-    found.batches.push(Expected { base: lost.base + 1, ..lost });
+    found.batches.push(ExpectedBatch { base: lost.base + 1, ..lost });
     assert!(check(&found, &state, &state, true).is_err());
     found.batches.pop();
     found.start = 4;

@@ -13,7 +13,7 @@ use crate::{LastStop, LogPosition, LogReader, ReadError};
 /// the end of the segment, at most `max` bytes, but with `at_least_one` the whole first batch. `None` means that the read returns
 /// nothing.
 fn model_read(
-    log: &[Expected],
+    log: &[ExpectedBatch],
     segments: &[i64],
     from: i64,
     upper: i64,
@@ -47,7 +47,7 @@ fn read(
     Some(bytes)
 }
 
-fn check(reader: &LogReader, log: &[Expected], segments: &[i64], uppers: &[LogPosition]) {
+fn check(reader: &LogReader, log: &[ExpectedBatch], segments: &[i64], uppers: &[LogPosition]) {
     for upper in uppers {
         for from in 0..upper.offset.0 {
             let hints = uppers.iter().copied().map(Some).chain([None]);
@@ -132,7 +132,7 @@ fn a_segment_ends_by_size_by_time_and_by_its_index() {
         for turn in 0..6 {
             let now = record::Timestamp(NOW.0 + turn * step_ms);
             let bytes = batch(Compression::None, &[now.0], 60);
-            log.append(&[produced(&bytes)], EPOCH, now, &mut crate::Outcomes::new()).unwrap();
+            log.append(&[produced(&bytes)], EPOCH, now, &mut crate::AppendOutcomes::new()).unwrap();
         }
         assert_eq!(read_all(&log.reader()).unwrap().len(), 6);
         files(&sim, ".log").len()

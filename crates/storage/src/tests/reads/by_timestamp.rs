@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use host::sim::OpKind;
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -87,7 +87,7 @@ fn flip(sim: &SimDisk, bit: u32) {
     for (len, path) in lens {
         if at < len {
             let byte = disk.read(&path).unwrap()[at as usize] ^ (1 << (bit % 8));
-            return disk.open(&path, Open::ReadWrite).unwrap().write_all_at(&[byte], at).unwrap();
+            return disk.open(&path, OpenMode::ReadWrite).unwrap().write_all_at(&[byte], at).unwrap();
         }
         at -= len;
     }
@@ -128,7 +128,7 @@ fn run(case: &Case) -> Result<u64, TestCaseError> {
 
 /// Compares the result of each lookup by offset or timestamp with a search through all records of `log`, for each of `ranges`.
 /// Returns the number of lookups.
-fn check(reader: &LogReader, log: &[Expected], ranges: &[(f64, f64)]) -> Result<u64, TestCaseError> {
+fn check(reader: &LogReader, log: &[ExpectedBatch], ranges: &[(f64, f64)]) -> Result<u64, TestCaseError> {
     let times = record_times(log);
     let end = times.len() as f64;
     let mut look_ups = check_offsets(reader, log)?;
@@ -151,7 +151,7 @@ fn check(reader: &LogReader, log: &[Expected], ranges: &[(f64, f64)]) -> Result<
     Ok(look_ups)
 }
 
-fn check_offsets(reader: &LogReader, log: &[Expected]) -> Result<u64, TestCaseError> {
+fn check_offsets(reader: &LogReader, log: &[ExpectedBatch]) -> Result<u64, TestCaseError> {
     let mut look_ups = 0;
     for batch in log {
         for offset in batch.base..batch.next {
@@ -223,7 +223,7 @@ fn no_time_entry_is_trusted_alone() {
         let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
         append(&mut log, &batches);
         // The entries are those of offset 1 with timestamp 1 and of offset 2 with timestamp 5.
-        let file = Disk::sim(sim.clone()).open(&files(&sim, ".timeindex")[0], Open::ReadWrite).unwrap();
+        let file = Disk::sim(sim.clone()).open(&files(&sim, ".timeindex")[0], OpenMode::ReadWrite).unwrap();
         let mut offset = [0; 4];
         file.read_exact_at(&mut offset, entry * 12 + 8).unwrap();
         file.write_all_at(&(u32::from_be_bytes(offset) ^ 4).to_be_bytes(), entry * 12 + 8).unwrap();

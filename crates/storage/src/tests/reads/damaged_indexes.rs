@@ -1,6 +1,6 @@
 //! Tests that damaged or missing indexes change no result, because they are only caches.
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Timestamp};
 
 use crate::tests::support::*;
@@ -12,7 +12,7 @@ fn config() -> LogConfig {
 
 /// Returns a disk with a log of three segments whose timestamps are out of order, and the log's batches. The log was closed if
 /// `stop` is [`LastStop::Clean`].
-fn written(stop: LastStop) -> (SimDisk, Vec<Expected>) {
+fn written(stop: LastStop) -> (SimDisk, Vec<ExpectedBatch>) {
     let sim = SimDisk::new();
     let mut log = create(&sim, config());
     let times = [5, 90, 20, 20, 95, 3, 97, 96, 10, 99, 99, 40, 100, 1, 110, 60, 105, 2, 120, 7, 8, 9, 130, 11];
@@ -29,7 +29,7 @@ fn written(stop: LastStop) -> (SimDisk, Vec<Expected>) {
     (sim, expected(&batches, 0))
 }
 
-fn check(reader: &LogReader, log: &[Expected], what: &str) {
+fn check(reader: &LogReader, log: &[ExpectedBatch], what: &str) {
     assert_eq!(read_all(reader).unwrap(), log, "{what}");
     for batch in log {
         for offset in batch.base..batch.next {
@@ -71,7 +71,7 @@ fn each_index_may_be_missing_cut_zero_or_longer() {
             let len = Disk::sim(sim.clone()).metadata_len(&path).unwrap();
             for cut in (0..=len).step_by(4) {
                 let copy = sim.fork_after_process_crash();
-                Disk::sim(copy.clone()).open(&path, Open::ReadWrite).unwrap().set_len(cut).unwrap();
+                Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap().set_len(cut).unwrap();
                 check(
                     &open(&copy, config(), stop).reader(),
                     &log,
@@ -83,8 +83,10 @@ fn each_index_may_be_missing_cut_zero_or_longer() {
                 let disk = Disk::sim(copy.clone());
                 match change {
                     0 => disk.remove_file(&path).unwrap(),
-                    1 => disk.open(&path, Open::ReadWrite).unwrap().write_all_at(&vec![0; len as usize], 0).unwrap(),
-                    _ => disk.open(&path, Open::ReadWrite).unwrap().write_all_at(&[0xFF; 24], len).unwrap(),
+                    1 => {
+                        disk.open(&path, OpenMode::ReadWrite).unwrap().write_all_at(&vec![0; len as usize], 0).unwrap()
+                    }
+                    _ => disk.open(&path, OpenMode::ReadWrite).unwrap().write_all_at(&[0xFF; 24], len).unwrap(),
                 }
                 check(
                     &open(&copy, config(), stop).reader(),
@@ -103,7 +105,7 @@ fn each_byte_of_each_index_may_be_flipped() {
         let flip = |at: usize| {
             let copy = SimDisk::new();
             copy_all(disk, &Disk::sim(copy.clone()), std::path::Path::new("/data"));
-            let damaged = Disk::sim(copy.clone()).open(path, Open::ReadWrite).unwrap();
+            let damaged = Disk::sim(copy.clone()).open(path, OpenMode::ReadWrite).unwrap();
             damaged.write_all_at(&[bytes[at] ^ (1 << (at % 8))], at as u64).unwrap();
             copy
         };
@@ -118,7 +120,7 @@ fn copy_all(from: &Disk, to: &Disk, dir: &std::path::Path) {
         if entry.is_dir {
             copy_all(from, to, &path);
         } else {
-            to.open(&path, Open::CreateNew).unwrap().write_all_at(&from.read(&path).unwrap(), 0).unwrap();
+            to.open(&path, OpenMode::CreateNew).unwrap().write_all_at(&from.read(&path).unwrap(), 0).unwrap();
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use host::SimDisk;
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use record::{Compression, FinishedBatches, LeaderEpoch, Offset, Timestamp};
 
 use crate::tests::support::*;
@@ -14,16 +14,16 @@ use crate::{AppendError, AppendFinishedError, LastStop, Log, LogConfig, LogPosit
 const FAR: i64 = 1 << 31;
 
 /// Returns a batch of `records` records at the offset `base`. Each record has the offset `base` as timestamp.
-fn at(base: i64, records: usize) -> Expected {
+fn at(base: i64, records: usize) -> ExpectedBatch {
     placed(&batch(Compression::None, &vec![base; records], 40), base, EPOCH)
 }
 
 /// Returns batches with the offsets 3 to 4, 10 to 12, 13, and so on: some follow the batch before, others a gap.
-fn with_gaps() -> Vec<Expected> {
+fn with_gaps() -> Vec<ExpectedBatch> {
     (0..12).flat_map(|index| [at(10 * index + 3, 2), at(10 * index + 10, 3)]).collect()
 }
 
-fn copy(log: &mut Log, batches: &[Expected]) -> Result<(), AppendFinishedError> {
+fn copy(log: &mut Log, batches: &[ExpectedBatch]) -> Result<(), AppendFinishedError> {
     log.append_finished(&FinishedBatches::check(&bytes_of(batches)).unwrap(), NOW)
 }
 
@@ -32,7 +32,7 @@ fn ends(log: &Log) -> (i64, i64) {
 }
 
 /// Checks that reads and lookups from every offset find the batch that holds it, or else the next one.
-fn assert_readable(log: &Log, batches: &[Expected]) {
+fn assert_readable(log: &Log, batches: &[ExpectedBatch]) {
     let reader = log.reader();
     assert_eq!(read_all(&reader).unwrap(), batches);
     assert_eq!(log.damage(), []);
@@ -100,7 +100,7 @@ fn gaps_beyond_the_range_of_a_segment_are_kept() {
             let sim = SimDisk::new();
             let mut log = create(&sim, small());
             batches.chunks(pieces).for_each(|piece| copy(&mut log, piece).unwrap());
-            let cut = sim.power_failure(Subset::All);
+            let cut = sim.power_failure(SurvivingChanges::All);
             log.close().unwrap();
             for (sim, stop) in [(&cut, LastStop::PowerFailure), (&sim, LastStop::ProcessCrash), (&sim, LastStop::Clean)]
             {
@@ -156,7 +156,7 @@ fn a_log_that_restarts_where_its_leader_begins_may_begin_within_a_batch() {
         let batches = [at(100, 4), at(104, 1)];
         copy(&mut log, &batches).unwrap();
         log.flush().unwrap();
-        for log in [log, open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure)] {
+        for log in [log, open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure)] {
             assert_eq!(ends(&log), (start, 105));
             assert_eq!(read_all(&log.reader()).unwrap(), batches);
             assert_eq!(log.end_of_epoch(EPOCH), Some((EPOCH, Offset(105))));
@@ -190,7 +190,7 @@ fn the_log_start_offset_may_lie_in_a_gap() {
     }
 }
 
-fn ends_of(batches: &[Expected]) -> i64 {
+fn ends_of(batches: &[ExpectedBatch]) -> i64 {
     batches.last().unwrap().next
 }
 
@@ -211,7 +211,7 @@ fn truncating_in_a_gap_leaves_the_end_of_the_batch_before() {
         // Behind a large gap, a segment without batches may be left.
         let found = log.reader().end().offset.0;
         assert!(found == end || found == 300 + 2 * FAR && end == 301, "truncated to {to}: {found}");
-        let cut = open(&sim.power_failure(Subset::None), small(), LastStop::PowerFailure);
+        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
         assert_eq!((ends(&cut), cut.damage()), ((0, found), vec![]), "{to}");
         copy(&mut log, &batches[kept.len()..]).unwrap();
         for log in [log, open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure)] {

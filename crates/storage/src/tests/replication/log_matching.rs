@@ -3,27 +3,27 @@
 
 use std::sync::Arc;
 
-use host::sim::{CrashModel, Subset};
+use host::sim::{CrashModel, SurvivingChanges};
 use host::{Disk, Rng, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record::{Batch, BatchHeader, FinishedBatches, LeaderEpoch, Offset, Timestamp};
 
 use crate::leader_epochs::LeaderEpochs;
-use crate::producers::Producers;
+use crate::producers::ProducerStates;
 use crate::tests::support::*;
-use crate::{Log, LogDir, Outcomes};
+use crate::{AppendOutcomes, Log, LogDir};
 
 /// A broker's log directory with one log.
-struct Node {
+struct TestReplica {
     sim: SimDisk,
     dir: Arc<LogDir>,
     log: Log,
 }
 
-impl Node {
+impl TestReplica {
     /// Starts on the disk `sim` as a broker does, and opens or creates the log.
-    fn start(sim: SimDisk) -> Node {
+    fn start(sim: SimDisk) -> TestReplica {
         let dir = log_dir(&sim);
         let stop = dir.begin_session().unwrap();
         let log = match dir.has(NAME).unwrap() {
@@ -31,7 +31,7 @@ impl Node {
             false => Log::create(&dir, NAME, TOPIC_ID, small()).unwrap(),
         };
         dir.recovery_is_complete().unwrap();
-        Node { sim, dir, log }
+        TestReplica { sim, dir, log }
     }
 
     fn end(&self) -> Offset {
@@ -42,17 +42,17 @@ impl Node {
         self.log.append_finished(&FinishedBatches::check(batches).unwrap(), NOW).unwrap();
     }
 
-    fn batches(&self) -> Vec<Expected> {
+    fn batches(&self) -> Vec<ExpectedBatch> {
         read_all(&self.log.reader()).unwrap()
     }
 }
 
-fn header(batch: &Expected) -> BatchHeader {
+fn header(batch: &ExpectedBatch) -> BatchHeader {
     *Batch::parse(&batch.bytes).unwrap().header()
 }
 
 /// Returns `count` batches of a compacted log that follow the offset `end`, some of them behind a gap.
-fn compacted(rng: &Rng, mut end: i64, epoch: i32, count: u64) -> Vec<Expected> {
+fn compacted(rng: &Rng, mut end: i64, epoch: i32, count: u64) -> Vec<ExpectedBatch> {
     let next = |_| {
         let gap = match rng.below(40) {
             0 => 1 << 32,
@@ -69,22 +69,22 @@ fn compacted(rng: &Rng, mut end: i64, epoch: i32, count: u64) -> Vec<Expected> {
 
 /// The content of a follower's log after the first `ops` operations of the disk, and how much of it survives a power failure.
 #[derive(Clone)]
-struct State {
+struct ReplicaState {
     ops: usize,
-    batches: Vec<Expected>,
+    batches: Vec<ExpectedBatch>,
     durable: usize,
 }
 
 /// Lets a follower copy batches, flush them and truncate its log for a new leader. Returns the disk and the state after each step.
-fn story(seed: u64) -> (SimDisk, Vec<State>) {
+fn story(seed: u64) -> (SimDisk, Vec<ReplicaState>) {
     let rng = Rng::seeded(seed);
     let model = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
-    let mut node = Node::start(SimDisk::with_crash_model(model));
+    let mut node = TestReplica::start(SimDisk::with_crash_model(model));
     node.dir.write_checkpoints().unwrap();
     let mut epoch = 0;
-    let mut states = vec![State { ops: node.sim.op_count(), batches: vec![], durable: 0 }];
+    let mut states = vec![ReplicaState { ops: node.sim.op_count(), batches: vec![], durable: 0 }];
     for _ in 0..10 {
-        let State { mut batches, mut durable, .. } = states.last().unwrap().clone();
+        let ReplicaState { mut batches, mut durable, .. } = states.last().unwrap().clone();
         match rng.below(8) {
             0..5 => {
                 let more = compacted(&rng, node.end().0, epoch, 1 + rng.below(6));
@@ -104,15 +104,15 @@ fn story(seed: u64) -> (SimDisk, Vec<State>) {
                 (durable, epoch) = (durable.min(kept), epoch + 1);
             }
         }
-        states.push(State { ops: node.sim.op_count(), batches, durable });
+        states.push(ReplicaState { ops: node.sim.op_count(), batches, durable });
     }
     (node.sim, states)
 }
 
 /// Starts on the disk `sim` after a crash and checks the log: it has at least the first `promised` batches of `wanted` and at most
 /// all of them, with their producers and leader epochs, and it takes further batches.
-fn check_recovered(sim: &SimDisk, wanted: &[Expected], promised: usize, what: &str) -> usize {
-    let mut node = Node::start(sim.clone());
+fn check_recovered(sim: &SimDisk, wanted: &[ExpectedBatch], promised: usize, what: &str) -> usize {
+    let mut node = TestReplica::start(sim.clone());
     let found = node.batches();
     assert_eq!(node.log.damage(), [], "{what}");
     assert!(found.len() >= promised, "{what}: {} of {promised} batches", found.len());
@@ -128,8 +128,8 @@ fn check_recovered(sim: &SimDisk, wanted: &[Expected], promised: usize, what: &s
 }
 
 /// Checks that the producers and the leader epochs of a log are those of its batches.
-fn assert_state(log: &Log, batches: &[Expected], what: &str) {
-    let (mut producers, mut epochs) = (Producers::default(), LeaderEpochs::default());
+fn assert_state(log: &Log, batches: &[ExpectedBatch], what: &str) {
+    let (mut producers, mut epochs) = (ProducerStates::default(), LeaderEpochs::default());
     for header in batches.iter().map(header) {
         producers.update(&header, header.base_offset);
         epochs.assign(header.partition_leader_epoch, header.base_offset);
@@ -142,9 +142,14 @@ fn assert_state(log: &Log, batches: &[Expected], what: &str) {
 }
 
 /// Returns some of the ways in which a power failure may lose writes, each as a whole.
-fn subsets(sim: &SimDisk, seed: usize) -> [Subset; 4] {
+fn subsets(sim: &SimDisk, seed: usize) -> [SurvivingChanges; 4] {
     let pending = sim.pending_count().max(1);
-    [Subset::None, Subset::All, Subset::AllBut(seed % pending), Subset::Only(seed % pending)]
+    [
+        SurvivingChanges::None,
+        SurvivingChanges::All,
+        SurvivingChanges::AllBut(seed % pending),
+        SurvivingChanges::Only(seed % pending),
+    ]
 }
 
 #[test]
@@ -163,8 +168,8 @@ fn no_crash_costs_a_follower_more_than_what_was_not_durable() {
                 let cut = crashed.power_failure(subset);
                 let again = cut.fork_after_process_crash();
                 let found = check_recovered(&again, &longer.batches, durable, &what(&format!("{subset:?}")));
-                drop(Node::start(cut.clone()));
-                let second = cut.power_failure(Subset::None);
+                drop(TestReplica::start(cut.clone()));
+                let second = cut.power_failure(SurvivingChanges::None);
                 let left = check_recovered(&second, &longer.batches, found, &what(&format!("twice, {subset:?}")));
                 assert_eq!(left, found);
             }
@@ -205,9 +210,9 @@ fn any_event() -> impl Strategy<Value = Event> {
 }
 
 /// A leader and its follower. Every change of the leader begins a new leader epoch.
-struct Pair {
-    leader: Node,
-    follower: Node,
+struct LeaderAndFollower {
+    leader: TestReplica,
+    follower: TestReplica,
     epoch: i32,
     /// The number of batches that the leader has appended.
     produced: i32,
@@ -216,10 +221,10 @@ struct Pair {
     has_deleted: bool,
 }
 
-impl Pair {
-    fn new() -> Pair {
-        let node = || Node::start(SimDisk::with_crash_model(CrashModel::Posix));
-        Pair { leader: node(), follower: node(), epoch: 0, produced: 0, has_deleted: false }
+impl LeaderAndFollower {
+    fn new() -> LeaderAndFollower {
+        let node = || TestReplica::start(SimDisk::with_crash_model(CrashModel::Posix));
+        LeaderAndFollower { leader: node(), follower: node(), epoch: 0, produced: 0, has_deleted: false }
     }
 
     fn happens(&mut self, event: &Event) {
@@ -236,10 +241,10 @@ impl Pair {
                 self.follower.log.flush().unwrap();
                 self.follower.dir.write_checkpoints().unwrap();
             }
-            Event::Kill => self.follower = Node::start(self.follower.sim.fork_after_process_crash()),
+            Event::Kill => self.follower = TestReplica::start(self.follower.sim.fork_after_process_crash()),
             Event::PowerFailure(seed) => {
                 let subset = subsets(&self.follower.sim, seed / 4)[seed % 4];
-                self.follower = Node::start(self.follower.sim.power_failure(subset));
+                self.follower = TestReplica::start(self.follower.sim.power_failure(subset));
             }
             Event::Diverge(count) => {
                 let own: Vec<_> = (0..count).map(|index| sequenced(9, self.epoch as i16, index as i32, 1)).collect();
@@ -321,7 +326,7 @@ impl Pair {
 
 fn lead(log: &mut Log, batches: &[Vec<u8>], epoch: i32) {
     let produced: Vec<_> = batches.iter().map(|bytes| produced(bytes)).collect();
-    let mut outcomes = Outcomes::new();
+    let mut outcomes = AppendOutcomes::new();
     log.append(&produced, LeaderEpoch(epoch), NOW, &mut outcomes).unwrap();
     assert!(outcomes.iter().all(|outcome| matches!(outcome, crate::AppendOutcome::Appended { .. })), "{outcomes:?}");
 }
@@ -339,7 +344,7 @@ fn diverges_at(leader: &Log, follower: &Log) -> Option<Offset> {
 
 /// Returns the name and the content of each segment of a log that has batches. A truncation may leave an empty one in front of a
 /// large gap.
-fn segments(node: &Node) -> Vec<(std::path::PathBuf, Vec<u8>)> {
+fn segments(node: &TestReplica) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let disk = Disk::sim(node.sim.clone());
     let end = node.log.reader().end();
     let read = |path: std::path::PathBuf| {
@@ -356,7 +361,7 @@ proptest! {
 
     #[test]
     fn a_follower_ends_up_with_the_segments_and_the_state_of_its_leader(events in vec(any_event(), 1..60)) {
-        let mut pair = Pair::new();
+        let mut pair = LeaderAndFollower::new();
         events.iter().for_each(|event| pair.happens(event));
         pair.assert_becomes_equal();
     }
@@ -365,7 +370,7 @@ proptest! {
     fn a_follower_follows_the_start_of_its_leaders_log(
         events in vec(prop_oneof![5 => any_event(), 1 => (0..=100i64).prop_map(Event::Delete)], 1..60),
     ) {
-        let mut pair = Pair::new();
+        let mut pair = LeaderAndFollower::new();
         events.iter().for_each(|event| pair.happens(event));
         pair.assert_becomes_equal();
     }

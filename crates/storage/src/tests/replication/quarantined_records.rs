@@ -7,13 +7,13 @@ use record::{Compression, FinishedBatches, LeaderEpoch, Offset};
 
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, compact, keyed, records};
 use crate::tests::support::*;
-use crate::{AppendError, CompactionRun, LastStop, Log, LogConfig, Previous};
+use crate::{AppendError, CompactionRun, LastStop, Log, LogConfig, PreviousSegments};
 
 const QUARANTINE: &str = "/data/quarantine/orders-3";
 const PREVIOUS: &str = "/data/orders-3/previous";
 
 /// Returns a durable log with twelve batches of one record in several segments, and these batches.
-fn written(sim: &SimDisk) -> (Log, Vec<Expected>) {
+fn written(sim: &SimDisk) -> (Log, Vec<ExpectedBatch>) {
     let batches: Vec<_> = (0..12).map(|index| batch(Compression::None, &[index], 80)).collect();
     let mut log = create(sim, small());
     append(&mut log, &batches);
@@ -30,7 +30,7 @@ fn bytes_in(sim: &SimDisk, dir: &str) -> Vec<u8> {
     names.iter().flat_map(|name| disk.read(&Path::new(dir).join(name)).unwrap()).collect()
 }
 
-fn copy(log: &mut Log, batches: &[Expected]) {
+fn copy(log: &mut Log, batches: &[ExpectedBatch]) {
     log.append_finished(&FinishedBatches::check(&bytes_of(batches)).unwrap(), NOW).unwrap();
 }
 
@@ -93,11 +93,11 @@ fn old_segments_stay_once_until_the_log_has_their_records_again() {
         copy(&mut log, &batches[..7]);
         log.close().unwrap();
         log = open(&sim, small(), LastStop::Clean);
-        assert_eq!(log.settle_previous(false).unwrap(), Previous::Needed);
+        assert_eq!(log.settle_previous(false).unwrap(), PreviousSegments::Needed);
         assert!(bytes_in(&sim, PREVIOUS) == bytes_of(&batches));
     }
     copy(&mut log, &batches[7..]);
-    assert!(matches!(log.settle_previous(false).unwrap(), Previous::Gone(files) if !files.is_empty()));
+    assert!(matches!(log.settle_previous(false).unwrap(), PreviousSegments::Gone(files) if !files.is_empty()));
     assert_eq!((log.previous_dir(), bytes_in(&sim, QUARANTINE)), (None, Vec::new()));
 }
 
@@ -109,7 +109,7 @@ fn old_segments_that_the_leader_lacks_move_to_quarantine() {
         let (mut log, batches) = written(&sim);
         log.copy_anew(Offset(0)).unwrap();
         copy(&mut log, &[&batches[..3], &more].concat());
-        assert_eq!(log.settle_previous(has_all).unwrap(), Previous::Quarantined(QUARANTINE.into()));
+        assert_eq!(log.settle_previous(has_all).unwrap(), PreviousSegments::Quarantined(QUARANTINE.into()));
         assert!(log.previous_dir().is_none() && bytes_in(&sim, QUARANTINE) == bytes_of(&batches));
     }
 }
@@ -121,7 +121,7 @@ fn a_disk_that_is_short_of_room_keeps_only_the_old_segments_that_are_still_to_co
     log.copy_anew(Offset(0)).unwrap();
     copy(&mut log, &batches[..7]);
     sim.set_capacity(1 << 20);
-    assert_eq!(log.settle_previous(false).unwrap(), Previous::Needed);
+    assert_eq!(log.settle_previous(false).unwrap(), PreviousSegments::Needed);
     let kept = bytes_in(&sim, PREVIOUS);
     assert!(kept.len() < bytes_of(&batches).len() && kept.ends_with(&bytes_of(&batches[7..])));
 }

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use host::sim::Subset;
-use host::{Disk, Open, SimDisk};
-use record::{Compression, Offset, Rules, Timestamp, TimestampType, validate};
+use host::sim::SurvivingChanges;
+use host::{Disk, OpenMode, SimDisk};
+use record::{Compression, Offset, ProduceRules, Timestamp, TimestampType, validate};
 
 use crate::tests::support::*;
-use crate::{FutureLog, LastStop, Log, LogConfig, LogDir, Outcomes};
+use crate::{AppendOutcomes, FutureLog, LastStop, Log, LogConfig, LogDir};
 
 /// The steps of a test of `retention.ms`: events in the life of a log, and expected results.
 #[derive(Clone, Copy, Debug)]
@@ -45,9 +45,9 @@ fn check(log: &mut Log, now: Timestamp, set_ahead_ms: i64) -> i64 {
 }
 
 fn write_stamped(log: &mut Log, now: Timestamp) {
-    let rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..Rules::lenient(now) };
+    let rules = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..ProduceRules::lenient(now) };
     let bytes = batch(Compression::None, &[1], 10);
-    log.append(&[validate(&bytes, &rules).unwrap()], EPOCH, now, &mut Outcomes::new()).unwrap();
+    log.append(&[validate(&bytes, &rules).unwrap()], EPOCH, now, &mut AppendOutcomes::new()).unwrap();
 }
 
 fn run(name: &str, steps: &[(i64, Step)]) {
@@ -225,7 +225,7 @@ fn records_after_a_truncation_get_no_older_append_times() {
         truncate(&mut log);
         append(&mut log, &vec![batch(Compression::None, &[600], 10); 3]);
         log.flush().unwrap();
-        for mut log in [open(&sim.power_failure(Subset::None), config(), LastStop::PowerFailure), log] {
+        for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastStop::PowerFailure), log] {
             assert!(log.note_written(Timestamp(1071), 0).unwrap() <= Offset(known));
         }
     }
@@ -244,12 +244,12 @@ fn records_lost_in_a_power_failure_leave_no_append_times() {
     drop(log);
     let path = files(&sim, ".log")[0].clone();
     let len = batch(Compression::None, &[600], 10).len() as u64;
-    Disk::sim(sim.clone()).open(&path, Open::ReadWrite).unwrap().set_len(4 * len).unwrap();
+    Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap().set_len(4 * len).unwrap();
     let mut log = open(&sim, config(), LastStop::PowerFailure);
     assert_eq!(log.reader().end().offset, Offset(4));
     append(&mut log, &vec![batch(Compression::None, &[650], 10); 2]);
     log.flush().unwrap();
-    for mut log in [open(&sim.power_failure(Subset::None), config(), LastStop::PowerFailure), log] {
+    for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastStop::PowerFailure), log] {
         assert_eq!(log.reader().end().offset, Offset(6));
         assert_eq!(log.note_written(Timestamp(1072), 0).unwrap(), Offset(4), "the last two batches came later");
     }

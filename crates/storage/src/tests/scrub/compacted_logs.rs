@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use proptest::prelude::*;
 use record::{BatchBuilder, Compression, ProducerEpoch, ProducerId, STAMP_LEN, Timestamp, TransactionResult};
 
 use super::{check_all, repair_run, replica};
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, header, keyed, put, records_of, try_compact};
 use crate::tests::support::*;
-use crate::tests::transactions::{committed, end, enrol};
+use crate::tests::transactions::{committed, end, verify_transaction};
 use crate::{Log, LogReader, RepairRun};
 
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +62,7 @@ impl Replicas {
                 put(&mut builder, &[(&key.to_string(), value(of).as_deref())]);
                 let batch = builder.build();
                 for log in &mut self.logs {
-                    enrol(log, id, *sequence);
+                    verify_transaction(log, id, *sequence);
                     append(log, std::slice::from_ref(&batch));
                 }
                 *sequence += 1;
@@ -102,7 +102,7 @@ impl Replicas {
         let old: Vec<_> = sealed.iter().zip(ends).filter(|(one, end)| *end <= stable && one.bytes > 0).collect();
         let Some((segment, _)) = old.get(at % old.len().max(1)) else { return };
         let path = format!("/data/{NAME}/{:020}.log", segment.base_offset.0);
-        let file = Disk::sim(self.sims[0].clone()).open(path.as_ref(), Open::ReadWrite).unwrap();
+        let file = Disk::sim(self.sims[0].clone()).open(path.as_ref(), OpenMode::ReadWrite).unwrap();
         let mut bytes = vec![0; segment.bytes as usize];
         file.read_exact_at(&mut bytes, 0).unwrap();
         let batches: Vec<usize> = record::batches(&bytes).map(|batch| batch.unwrap().bytes().len()).collect();

@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use host::sim::Subset;
-use host::{Disk, Open, SimDisk};
+use host::sim::SurvivingChanges;
+use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
 use super::compacted_logs::table;
@@ -59,7 +59,7 @@ fn damage(sim: &SimDisk, log: &Log, offset: Offset) -> Offset {
     let segment = log.reader().sealed_segments().into_iter().rfind(|one| one.base_offset <= offset).unwrap();
     let position = read_batch(&log.reader(), offset).unwrap().unwrap().position + 70;
     let path = format!("/data/{NAME}/{:020}.log", segment.base_offset.0);
-    let file = Disk::sim(sim.clone()).open(path.as_ref(), Open::ReadWrite).unwrap();
+    let file = Disk::sim(sim.clone()).open(path.as_ref(), OpenMode::ReadWrite).unwrap();
     file.write_all_at(b"?", position).unwrap();
     file.sync_data().unwrap();
     segment.base_offset
@@ -128,7 +128,7 @@ fn no_crash_of_the_repair_brings_a_deleted_key_back() {
     sim.forget_history();
     repair(&log, segment, &other).unwrap();
     for (ops, crashed) in sim.crash_points().enumerate() {
-        for subset in [Subset::None, Subset::All, Subset::Random(ops as u64)] {
+        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
             let log = open(&crashed.power_failure(subset), small(), LastStop::PowerFailure);
             check_all(&log).into_iter().for_each(|(segment, _)| _ = repair(&log, segment, &other).unwrap());
             assert_eq!(table(&log.reader()), wanted(), "{ops} operations, {subset:?}");

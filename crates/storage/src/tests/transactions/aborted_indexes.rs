@@ -4,10 +4,10 @@
 use std::path::Path;
 
 use host::sim::OpKind;
-use host::{Disk, Open, SimDisk};
+use host::{Disk, OpenMode, SimDisk};
 use record::TransactionResult::{Abort, Commit};
 
-use super::{Action, Model, committed};
+use super::{Action, TransactionModel, committed};
 use crate::tests::support::*;
 use crate::{LastStop, Log, NewLog, ReadError};
 
@@ -26,13 +26,13 @@ const STEPS: [Action; 9] = [
     Action::End(1, Abort),
 ];
 
-fn write(log: &mut Log, model: &mut Model) {
+fn write(log: &mut Log, model: &mut TransactionModel) {
     STEPS.iter().cycle().take(5 * STEPS.len()).for_each(|step| model.run(log, *step));
 }
 
 /// Returns a disk with a log of several segments with aborted transactions, and the records that consumers should get.
-fn written(is_closed: bool) -> (SimDisk, Model) {
-    let (sim, mut model) = (SimDisk::new(), Model::default());
+fn written(is_closed: bool) -> (SimDisk, TransactionModel) {
+    let (sim, mut model) = (SimDisk::new(), TransactionModel::default());
     let mut log = create(&sim, small());
     write(&mut log, &mut model);
     if is_closed {
@@ -42,10 +42,10 @@ fn written(is_closed: bool) -> (SimDisk, Model) {
 }
 
 /// A function that damages the content of an index.
-type Loss = fn(Vec<u8>) -> Option<Vec<u8>>;
+type IndexDamage = fn(Vec<u8>) -> Option<Vec<u8>>;
 
 /// The ways in which an index may be lost. Each returns the changed bytes, or `None` if the file is to be removed.
-const LOSSES: [(&str, Loss); 8] = [
+const LOSSES: [(&str, IndexDamage); 8] = [
     ("missing", |_| None),
     ("empty", |_| Some(Vec::new())),
     ("without its last entry", |bytes| Some(bytes[..bytes.len() - 34].to_vec())),
@@ -61,10 +61,10 @@ fn changed(mut bytes: Vec<u8>, at: usize) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-fn lose(sim: &SimDisk, path: &Path, loss: Loss) {
+fn lose(sim: &SimDisk, path: &Path, loss: IndexDamage) {
     let disk = Disk::sim(sim.clone());
     let Some(bytes) = loss(disk.read(path).unwrap()) else { return disk.remove_file(path).unwrap() };
-    let file = disk.open(path, Open::ReadWrite).unwrap();
+    let file = disk.open(path, OpenMode::ReadWrite).unwrap();
     file.set_len(0).unwrap();
     file.write_all_at(&bytes, 0).unwrap();
 }
@@ -109,8 +109,8 @@ fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
 }
 
 /// Returns many logs, which a start opens without looking at their files, and the committed records of the first one.
-fn many() -> (SimDisk, Model) {
-    let (sim, mut model) = (SimDisk::new(), Model::default());
+fn many() -> (SimDisk, TransactionModel) {
+    let (sim, mut model) = (SimDisk::new(), TransactionModel::default());
     let dir = log_dir(&sim);
     dir.begin_session().unwrap();
     let names = [NAME, "b-0", "c-0", "d-0", "e-0", "f-0"];
@@ -180,7 +180,7 @@ fn an_index_may_be_removed_while_its_log_is_open() {
 #[test]
 fn a_log_without_aborted_transactions_has_no_such_files() {
     let sim = SimDisk::new();
-    let (mut log, mut model) = (create(&sim, small()), Model::default());
+    let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());
     for _ in 0..20 {
         [Action::Write(1), Action::Plain, Action::End(1, Commit)].iter().for_each(|step| model.run(&mut log, *step));
     }
