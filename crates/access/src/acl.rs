@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::words::{Operation, Pattern, Permission, ResourceType};
+use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
 
 /// The name in a rule that stands for all resources of a type.
 pub const EVERY_NAME: &str = "*";

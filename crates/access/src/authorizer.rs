@@ -5,10 +5,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::acl::{Acl, Resource};
-use crate::client::Client;
+use crate::acl_index::Rules;
+use crate::acl_types::{Operation, Permission, ResourceType};
+use crate::client_identity::Client;
 use crate::principal::Principal;
-use crate::rules::Rules;
-use crate::words::{Operation, Permission, ResourceType};
 
 /// A name that no resource should have. Apache Kafka asks for it to learn what a client may do without any rule.
 const NOBODYS_NAME: &str = "hardcode";

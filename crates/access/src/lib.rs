@@ -14,19 +14,19 @@
 #![forbid(unsafe_code)]
 
 mod acl;
+mod acl_filter;
+mod acl_hosts;
+mod acl_index;
+mod acl_types;
 mod authorizer;
-mod client;
-mod filter;
-mod hosts;
+mod client_identity;
 mod principal;
-mod rules;
-mod words;
 
 pub use acl::{Acl, Resource};
+pub use acl_filter::{AclFilter, PatternFilter};
+pub use acl_hosts::Hosts;
+pub use acl_index::Rules;
+pub use acl_types::{Operation, Pattern, Permission, ResourceType, UnknownWord};
 pub use authorizer::{Authorizer, Decision, Settings};
-pub use client::Client;
-pub use filter::{AclFilter, PatternFilter};
-pub use hosts::Hosts;
+pub use client_identity::Client;
 pub use principal::Principal;
-pub use rules::Rules;
-pub use words::{Operation, Pattern, Permission, ResourceType, UnknownWord};

@@ -6,6 +6,11 @@
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
+pub(crate) mod cold_reads;
+pub(crate) mod deadlines;
+pub(crate) mod loop_context;
+mod send_responses;
+
 use std::fmt;
 use std::future::poll_fn;
 use std::io;
@@ -18,21 +23,21 @@ use std::time::Duration;
 
 use tokio::task::yield_now;
 
-use crate::accepted::AcceptedConnection;
-use crate::budget::{Charge, MemoryUse};
-use crate::cold_reads::ColdRead;
+use crate::admission::connection_counts::AcceptedConnection;
+use crate::connection::cold_reads::ColdRead;
+use crate::connection::deadlines::{CloseCause, Monitor, Phase};
+use crate::connection::loop_context::LoopContext;
+use crate::connection::send_responses::poll_send_outbox;
 use crate::frames::{BadSize, Frames, split};
-use crate::loop_context::LoopContext;
-use crate::plain_stream::PlainStream;
-use crate::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
-use crate::registry::{CloseCause, Monitor, Phase};
-use crate::send::poll_send_outbox;
-use crate::slow_peers::{HeldMemory, TooSlow};
+use crate::memory::budget::{Charge, MemoryUse};
+use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
+use crate::memory::slow_peers::{HeldMemory, TooSlow};
 use crate::socket::Socket;
-use crate::stream::Stream;
-use crate::tls_error::{HandshakeFailure, TlsError};
-use crate::tls_stream::TlsStream;
-use crate::yielding::yield_to_others;
+use crate::socket::plain_stream::PlainStream;
+use crate::socket::stream::Stream;
+use crate::socket::task_yield::yield_to_others;
+use crate::socket::tls_error::{HandshakeFailure, TlsError};
+use crate::socket::tls_stream::TlsStream;
 use crate::{CloseReason, Config, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
 
 /// The number of times in a row that a connection reads from its socket, and has the received requests handled, before the other

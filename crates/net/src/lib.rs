@@ -28,60 +28,38 @@
 //!   the outbox.
 //! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write per batch.
 
-mod accepted;
+mod admission;
 mod blocking_pool;
-mod budget;
-mod budget_share;
-mod buffers;
 mod close_reason;
-mod cold_reads;
 mod config;
-mod congestion;
 mod connection;
-mod connection_limits;
-mod event_loop;
 mod frames;
 pub mod http;
-mod inbox;
-mod leftover;
 mod listener;
-mod loop_context;
-mod notify;
-mod observer;
+mod loop_inbox;
+mod loop_stats;
+mod memory;
 mod outbox;
 pub mod outgoing;
-mod page_cache;
-mod placement;
-mod plain_stream;
-mod read_predictor;
-mod receive_buffer;
-mod registry;
-mod send;
+mod sd_notify;
 mod server;
 mod service;
-mod slow_peers;
 mod socket;
-mod stats;
-mod stream;
-mod tls_buffers;
-mod tls_error;
-mod tls_stream;
 pub mod wake;
-mod yielding;
 
+pub use admission::connection_limits::{ConnectionLimits, ListenerLimits};
 pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, Unfinished};
 pub use close_reason::CloseReason;
 pub use config::Config;
-pub use connection_limits::{ConnectionLimits, ListenerLimits};
 pub use frames::Frames;
 pub use listener::{Listener, bind, is_listening};
-pub use notify::notify;
-pub use observer::LoopObserver;
+pub use loop_stats::{Counter, HandshakeFailures, LoopStats};
 pub use outbox::Outbox;
+pub use sd_notify::notify;
 pub use server::Server;
+pub use server::loop_observer::LoopObserver;
 pub use service::{LateResponse, Peer, PendingResponse, Service, TurnResult};
-pub use stats::{Counter, HandshakeFailures, LoopStats};
-pub use tls_error::HandshakeFailure;
+pub use socket::tls_error::HandshakeFailure;
 
 #[cfg(test)]
 mod tests;

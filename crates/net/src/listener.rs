@@ -2,6 +2,9 @@
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
+mod congestion_control;
+pub(crate) mod loop_placement;
+
 use std::cell::RefCell;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
@@ -16,9 +19,9 @@ use tokio::io::unix::AsyncFd;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use crate::accepted::{AcceptedConnection, Connections};
-use crate::congestion::Congestion;
-use crate::placement::Placement;
+use crate::admission::connection_counts::{AcceptedConnection, Connections};
+use crate::listener::congestion_control::Congestion;
+use crate::listener::loop_placement::Placement;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.

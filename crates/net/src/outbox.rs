@@ -1,5 +1,7 @@
 //! The responses of one connection, in order: encoded bytes, and the file ranges that belong between them.
 
+pub(crate) mod page_cache_probe;
+
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -9,7 +11,7 @@ use host::FileSlice;
 use wire::Cut;
 
 use crate::CloseReason;
-use crate::page_cache::PageCacheProbe;
+use crate::outbox::page_cache_probe::PageCacheProbe;
 
 /// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is sent by
 /// `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.

@@ -1,15 +1,18 @@
 //! The [`Server`] starts and stops the event loops.
 
+pub(crate) mod event_loop;
+pub(crate) mod loop_observer;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::budget::Budget;
-use crate::cold_reads::ColdReads;
-use crate::event_loop::{self, LoopHandle};
-use crate::inbox::Shutdown;
+use crate::connection::cold_reads::ColdReads;
+use crate::listener::loop_placement::Placement;
 use crate::listener::{AdmissionRules, Listener, PreparedListener, accept_on};
-use crate::placement::Placement;
+use crate::loop_inbox::Shutdown;
+use crate::memory::budget::Budget;
+use crate::server::event_loop::{self, LoopHandle};
 use crate::{Config, LoopObserver, LoopStats, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends pending

@@ -4,15 +4,24 @@
 //! readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next request already is read
 //! again without waiting for an event ([`ReadPredictor`]).
 
+mod byte_queue;
+pub(crate) mod plain_stream;
+mod read_predictor;
+pub(crate) mod stream;
+pub(crate) mod task_yield;
+pub(crate) mod tls_buffers;
+pub(crate) mod tls_error;
+pub(crate) mod tls_stream;
+
 use std::io::{self, ErrorKind};
 use std::task::{Context, Poll, ready};
 
 use rustls::pki_types::CertificateDer;
 
-use crate::read_predictor::ReadPredictor;
-use crate::stream::Stream;
-use crate::tls_error::TlsError;
-use crate::yielding::yield_to_others;
+use crate::socket::read_predictor::ReadPredictor;
+use crate::socket::stream::Stream;
+use crate::socket::task_yield::yield_to_others;
+use crate::socket::tls_error::TlsError;
 
 /// The socket of one client, which calls the stream only when it is likely to have or take bytes.
 pub(crate) struct Socket {

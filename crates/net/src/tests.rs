@@ -3,12 +3,12 @@
 #![expect(clippy::disallowed_types, reason = "the clients of these tests are plain blocking ones")]
 
 mod deadlines;
-mod encrypted;
 mod framing;
-mod lifecycle;
-mod links;
-mod memory;
+mod memory_budget;
+mod node_links;
 mod responses;
+mod server_lifecycle;
+mod tls_listener;
 
 use std::future::Future;
 use std::io::{Read, Write};

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::task::{Context, Waker};
 
-use crate::inbox::Inbox;
+use crate::loop_inbox::Inbox;
 
 /// A waker that remembers the event loop of its task, so that another thread wakes the task through the loop's inbox.
 #[derive(Debug)]

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
-use crate::bearer::message::{SEPARATOR, with_token};
 use crate::client_error::ClientError;
 use crate::mechanism::{Mechanism, ScramHash};
+use crate::oauthbearer::message::{SEPARATOR, with_token};
 use crate::password::Password;
 use crate::plain;
 use crate::scram::client as scram;

@@ -22,34 +22,37 @@
 
 #![forbid(unsafe_code)]
 
-mod bearer;
 mod client;
 mod client_error;
-mod failure;
+mod delegation_token;
+pub mod hash_counter;
 pub mod jaas;
+mod jwt_error;
 mod mechanism;
+mod oauthbearer;
 mod password;
 mod plain;
-mod prepare;
+mod saslprep;
 mod scram;
 mod server;
-mod token;
-pub mod work;
+mod server_error;
 
-pub use bearer::jwks::{Jwks, JwksError};
-pub use bearer::jwt::{TokenError, TokenRules};
 pub use client::{Client, ClientStep, Login};
 pub use client_error::ClientError;
-pub use failure::Failure;
+pub use delegation_token::{TokenDigest, TokenSecret};
+pub use hash_counter as work;
+pub use jwt_error::TokenError;
 pub use mechanism::{Mechanism, ScramHash};
+pub use oauthbearer::jwks::{Jwks, JwksError};
+pub use oauthbearer::jwt::TokenRules;
 pub use password::Password;
 pub use plain::PlainUsers;
-pub use prepare::{PrepareError, check_text};
-pub use scram::addition::{AdditionError, PasswordSource, ScramAddition};
+pub use saslprep::{PrepareError, check_text};
+pub use scram::bootstrap_user::{AdditionError, PasswordSource, ScramAddition};
 pub use scram::credential::{
     ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, SaltedPassword, ScramAccount, ScramCredential, ScramKeys,
     ScramLook,
 };
 pub use scram::server::{AccountOf, Accounts};
 pub use server::{NONCE_LEN, Proved, Server, ServerStep, Verifier};
-pub use token::{TokenDigest, TokenSecret};
+pub use server_error::Failure;

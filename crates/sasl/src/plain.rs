@@ -10,9 +10,9 @@ use std::fmt;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
 
-use crate::failure::Failure;
+use crate::hash_counter;
 use crate::password::Password;
-use crate::work;
+use crate::server_error::Failure;
 
 /// The users who can log in with PLAIN. The passwords themselves are not kept.
 #[derive(Clone, Default)]
@@ -76,7 +76,7 @@ pub(crate) fn message(name: &str, password: &Password) -> Vec<u8> {
 }
 
 fn hash(password: &str) -> [u8; 32] {
-    work::add(1);
+    hash_counter::add(1);
     digest(&SHA256, password.as_bytes()).as_ref().try_into().expect("a SHA-256 hash has 32 bytes")
 }
 

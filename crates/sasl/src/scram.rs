@@ -7,7 +7,7 @@
 //! server-final   v=SIGNATURE                               proves that the server knows the user
 //! ```
 
-pub(crate) mod addition;
+pub(crate) mod bootstrap_user;
 pub(crate) mod client;
 pub(crate) mod credential;
 pub(crate) mod message;

@@ -3,13 +3,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
-use crate::bearer::jwks::Jwks;
-use crate::bearer::jwt::{TokenError, TokenRules};
-use crate::bearer::message::BearerMessage;
-use crate::failure::{Failure, INVALID_TOKEN};
+use crate::jwt_error::TokenError;
 use crate::mechanism::Mechanism;
+use crate::oauthbearer::jwks::Jwks;
+use crate::oauthbearer::jwt::TokenRules;
+use crate::oauthbearer::message::BearerMessage;
 use crate::plain::PlainUsers;
 use crate::scram::server::{Accounts, Challenged};
+use crate::server_error::{Failure, INVALID_TOKEN};
 
 /// The number of random bytes that a server needs for an authentication.
 pub const NONCE_LEN: usize = 18;

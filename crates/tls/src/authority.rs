@@ -11,6 +11,8 @@
 //!
 //! Only the owner can read the files with keys. Each file is replaced as a whole, so a crash leaves the old or the new one.
 
+pub(crate) mod node_certificate;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
@@ -25,11 +27,11 @@ use rustls::pki_types::PrivateKeyDer;
 use time::OffsetDateTime;
 
 use crate::certificate::{Certificate, Name};
-use crate::contents::Passwords;
-use crate::pem;
 use crate::secret::Secret;
 use crate::settings::Settings;
-use crate::store_error::StoreError;
+use crate::store_formats::entries::Passwords;
+use crate::store_formats::pem;
+use crate::store_formats::store_error::StoreError;
 
 pub(crate) const CA: &str = "ca.pem";
 pub(crate) const CA_KEY: &str = "ca-key.pem";

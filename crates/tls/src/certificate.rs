@@ -2,6 +2,9 @@
 //!
 //! `x509-parser` reads the certificate. Nothing here decides whether it is trusted: [`trust`](crate::trust) does.
 
+pub(crate) mod distinguished_name;
+pub(crate) mod signature;
+
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 use std::net::IpAddr;
@@ -17,7 +20,7 @@ use x509_parser::oid_registry::OID_X509_EXT_KEY_USAGE;
 use x509_parser::prelude::FromDer as _;
 
 use crate::der::{self, Malformed, Reader};
-use crate::{distinguished_name, pem};
+use crate::store_formats::pem;
 
 /// The bit of `keyUsage` that allows signatures in handshakes.
 const DIGITAL_SIGNATURE: u8 = 0x80;

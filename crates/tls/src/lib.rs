@@ -15,49 +15,33 @@
 //! Nothing here opens a socket, logs, or reads a clock: warnings are returned as values and times are arguments. Passwords and
 //! keys are in no error and no `Debug` text.
 
-mod algorithms;
 mod authority;
 mod certificate;
-mod chain;
-mod client;
-mod config_error;
-mod contents;
+mod client_config;
 mod der;
-mod distinguished_name;
-mod files;
-mod handshake;
-mod identities;
-mod jks;
+mod keystore;
 mod listener;
-mod node_certificate;
-mod pbe;
-mod pem;
-mod pkcs12;
-mod principal;
+mod principal_mapper;
 mod secret;
-mod server;
+mod server_config;
 mod settings;
-mod signature;
-mod store;
-mod store_error;
-mod trust;
-mod verifiers;
-mod warning;
+mod store_formats;
 #[cfg(test)]
-mod workshop;
+mod test_keystores;
+mod trust;
 
+pub use authority::node_certificate::{CertificateRequest, CheckedRequest, MemberCertificate, inviting_authority};
 pub use authority::{Authority, AuthorityError, ClientCertificate};
 pub use certificate::{Certificate, Fingerprint, Name};
-pub use client::client;
-pub use config_error::ConfigError;
-pub use handshake::handshake;
+pub use client_config::client;
+pub use listener::in_memory_handshake::handshake;
 pub use listener::{Listener, ReplaceError};
-pub use node_certificate::{CertificateRequest, CheckedRequest, MemberCertificate, inviting_authority};
-pub use principal::{PrincipalError, PrincipalMapper, RuleError};
+pub use principal_mapper::{PrincipalError, PrincipalMapper, RuleError};
 pub use rustls;
 pub use secret::Secret;
-pub use server::Server;
+pub use server_config::Server;
+pub use settings::config_error::ConfigError;
+pub use settings::config_warning::Warning;
 pub use settings::{ClientAuth, Settings};
-pub use store_error::StoreError;
+pub use store_formats::store_error::StoreError;
 pub use trust::PeerError;
-pub use warning::Warning;

@@ -1,5 +1,7 @@
 //! [`Listener`]: the TLS configuration of an encrypted listener, which can be replaced while connections use it.
 
+pub(crate) mod in_memory_handshake;
+
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -7,14 +9,14 @@ use host::Disk;
 use rustls::ClientConfig;
 
 use crate::certificate::Certificate;
-use crate::client::client_config;
-use crate::config_error::ConfigError;
-use crate::files::StoreFiles;
-use crate::handshake::handshake;
-use crate::server::Server;
+use crate::client_config::client_config;
+use crate::keystore::store_files::StoreFiles;
+use crate::listener::in_memory_handshake::handshake;
+use crate::server_config::Server;
 use crate::settings::Settings;
+use crate::settings::config_error::ConfigError;
+use crate::settings::config_warning::Warning;
 use crate::trust::Trust;
-use crate::warning::Warning;
 
 /// The TLS configuration of an encrypted listener, which can be replaced while connections use it.
 ///

@@ -1,10 +1,14 @@
 //! [`Settings`]: the values of Kafka's keys `ssl.*`.
 
+pub(crate) mod cipher_suites;
+pub(crate) mod config_error;
+pub(crate) mod config_warning;
+
 use std::path::PathBuf;
 
-use crate::config_error::ConfigError;
 use crate::secret::Secret;
-use crate::warning::Warning;
+use crate::settings::config_error::ConfigError;
+use crate::settings::config_warning::Warning;
 
 /// The keys that choose parts of Java, which have no counterpart here, so that they are ignored with a warning.
 const JAVA_ONLY: &[&str] = &[

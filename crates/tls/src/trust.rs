@@ -5,7 +5,10 @@
 //!   (`CA:TRUE`), or a self-signed one of version 1, which cannot say so. Otherwise each client whose own certificate
 //!   is in the truststore could sign any identity.
 //!
-//! `rustls` verifies the chains, except for those in [`chain`](crate::chain).
+//! `rustls` verifies the chains, except for those in [`legacy_chains`].
+
+mod legacy_chains;
+pub(crate) mod verifiers;
 
 use std::sync::Arc;
 
@@ -13,10 +16,10 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::{CertificateError, DistinguishedName, Error, OtherError, RootCertStore};
 
+use crate::certificate::signature::{self, SignatureAlgorithms};
 use crate::certificate::{Certificate, Purpose};
-use crate::chain::ChainRules;
-use crate::signature::{self, SignatureAlgorithms};
-use crate::warning::{HOW_TO_SIGN, Warning};
+use crate::settings::config_warning::{HOW_TO_SIGN, Warning};
+use crate::trust::legacy_chains::ChainRules;
 
 /// The reason why a peer's certificate is refused, if `rustls` has no error of its own for it. Found in [`rustls::OtherError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -23,11 +23,11 @@ use wire::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsRe
 use wire::{Api, ApiKey, ErrorCode, Message, Request, RequestHeader, Text, Versions};
 
 use super::address::Address;
-use super::encryption::Tls;
+use super::connect_options::ConnectOptions;
 use super::error::{CallError, ConnectError};
-use super::login::{EncodedRequest, LogIn, Progress, Sasl};
-use super::options::ConnectOptions;
 use super::response_frame::ResponseFrame;
+use super::sasl_login::{EncodedRequest, LogIn, Progress, Sasl};
+use super::tls_client::Tls;
 
 /// The number of requests that may wait to be written, and of those that may wait for a response. Further calls wait until there
 /// is room.

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use aws_lc_rs::digest::digest;
 use aws_lc_rs::{hmac, pbkdf2};
 
+use crate::hash_counter;
 use crate::mechanism::ScramHash;
 use crate::password::Password;
-use crate::work;
 
 /// The numbers of iterations that a server takes for a new credential, which are those of Kafka.
 pub const ITERATIONS: RangeInclusive<u32> = 4096..=16_384;
@@ -178,14 +178,14 @@ impl fmt::Debug for ScramAccount {
 pub fn salted_password(hash: ScramHash, password: &Password, salt: &[u8], iterations: u32) -> Vec<u8> {
     let mut salted = vec![0; hash.output_len()];
     let iterations = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
-    work::add(iterations.get().into());
+    hash_counter::add(iterations.get().into());
     pbkdf2::derive(hash.pbkdf2(), iterations, salt, password.reveal().as_bytes(), &mut salted);
     salted
 }
 
 /// Signs `message` with `key`: `HMAC` of RFC 5802.
 pub fn sign(hash: ScramHash, key: &[u8], message: &[u8]) -> hmac::Tag {
-    work::add(1);
+    hash_counter::add(1);
     hmac::sign(&hmac::Key::new(hash.hmac(), key), message)
 }
 

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::failure::Failure;
+use crate::server_error::Failure;
 
 /// The first message of a client.
 #[derive(Debug, PartialEq, Eq)]

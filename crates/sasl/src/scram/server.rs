@@ -7,9 +7,9 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::credential::{ScramAccount, ScramKeys, sign};
 use super::message::{ClientFinal, ClientFirst};
-use crate::failure::Failure;
+use crate::hash_counter;
 use crate::mechanism::ScramHash;
-use crate::work;
+use crate::server_error::Failure;
 
 /// Returns the account with a name, and one that looks like it for a name that doesn't exist.
 pub type AccountOf<'a> = &'a dyn Fn(ScramHash, &str) -> ScramAccount;
@@ -104,7 +104,7 @@ impl Challenged {
     fn verify<'k>(&self, keys: &'k ScramKeys, signed: &str, proof: &[u8]) -> Option<&'k ScramKeys> {
         let signature = sign(self.hash, &keys.stored, signed.as_bytes());
         let client_key: Vec<u8> = signature.as_ref().iter().zip(proof).map(|(one, other)| one ^ other).collect();
-        work::add(1);
+        hash_counter::add(1);
         let stored = digest(self.hash.digest(), &client_key);
         let is_equal = verify_slices_are_equal(stored.as_ref(), &keys.stored).is_ok();
         (is_equal && proof.len() == self.hash.output_len()).then_some(keys)

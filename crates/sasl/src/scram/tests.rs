@@ -7,10 +7,10 @@ use proptest::prelude::*;
 use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramLook};
 use super::server::{AccountOf, Accounts as ServerAccounts, Challenged};
 use super::{client, message};
-use crate::failure::Failure;
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::password::Password;
 use crate::plain::PlainUsers;
+use crate::server_error::Failure;
 use crate::{Client, ClientError, ClientStep, Login, NONCE_LEN, Proved, Server, ServerStep, Verifier};
 
 const NONCE: &str = "rOprNGfwEbeRWgbNEkqO";

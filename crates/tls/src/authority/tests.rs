@@ -8,11 +8,11 @@ use rustls::pki_types::ServerName;
 use tempfile::TempDir;
 
 use super::{Authority, AuthorityError, DAY_MS};
-use crate::client::client;
-use crate::handshake::handshake;
+use crate::client_config::client;
 use crate::listener::Listener;
+use crate::listener::in_memory_handshake::handshake;
 use crate::settings::{ClientAuth, Settings};
-use crate::workshop::now_ms;
+use crate::test_keystores::now_ms;
 
 fn names(names: &[&str]) -> Vec<String> {
     names.iter().map(ToString::to_string).collect()

@@ -3,11 +3,11 @@
 use host::Disk;
 
 use super::{Listener, ReplaceError};
-use crate::config_error::ConfigError;
-use crate::handshake::handshake;
+use crate::listener::in_memory_handshake::handshake;
 use crate::settings::Settings;
-use crate::store_error::StoreError;
-use crate::workshop::{Workshop, now_ms};
+use crate::settings::config_error::ConfigError;
+use crate::store_formats::store_error::StoreError;
+use crate::test_keystores::{Workshop, now_ms};
 
 /// A function of the shell that makes a self-signed certificate from three arguments: the name of its file, its subject, and its
 /// other names.

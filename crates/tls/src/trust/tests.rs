@@ -11,14 +11,14 @@ use rustls::{CertificateError, Error};
 
 use super::Trust;
 use crate::certificate::Purpose;
-use crate::client::client;
-use crate::contents::Passwords;
-use crate::handshake::handshake;
-use crate::server::Server;
+use crate::client_config::client;
+use crate::keystore::{Identity, Store};
+use crate::listener::in_memory_handshake::handshake;
+use crate::server_config::Server;
+use crate::settings::config_warning::Warning;
 use crate::settings::{ClientAuth, Settings};
-use crate::store::{Identity, Store};
-use crate::warning::Warning;
-use crate::workshop::{Workshop, now_ms};
+use crate::store_formats::entries::Passwords;
+use crate::test_keystores::{Workshop, now_ms};
 
 /// A function of the shell that makes NAME.crt, and NAME.pem with the key and the chain. Its arguments are the name,
 /// the issuer, the extensions, and the subject if that is not `CN=NAME`.

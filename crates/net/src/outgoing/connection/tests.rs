@@ -4,7 +4,7 @@ use wire::messages::metadata::{MetadataRequest, MetadataResponse};
 use super::*;
 use crate::outgoing::Protection;
 
-mod encrypted;
+mod tls_handshakes;
 
 /// Returns the settings of a connection without TLS.
 fn options() -> ConnectOptions {

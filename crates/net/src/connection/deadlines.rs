@@ -1,0 +1,272 @@
+//! The connections of one event loop, and their deadlines.
+//!
+//! One periodic sweep checks all connections, so that none needs a timer.
+
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
+use std::task::{Context, Waker};
+use std::time::Duration;
+
+use tokio::sync::Notify;
+
+use crate::Config;
+use crate::memory::budget::{Budget, MemoryUse};
+use crate::memory::slow_peers::{Throughput, TooSlow, too_slow};
+
+/// The least time between two checks of all connections (sweeps). The time is a quarter of the shortest deadline, and at most
+/// [`Config::sweep`].
+const PERIOD_MIN: Duration = Duration::from_millis(10);
+/// The largest number of warnings about connections that one event loop logs between two checks of all its connections.
+const WARNINGS_PER_TICK: u32 = 5;
+
+/// The present activity of a connection, which decides its deadline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The peer of an encrypted listener has not completed the TLS handshake. Limited by [`Config::handshake`], which progress
+    /// does not extend.
+    Handshake,
+    /// The connection is between two requests. Limited by [`Config::idle`].
+    Idle,
+    /// A part of a request frame has arrived. Limited by [`Config::idle`].
+    PartialFrame,
+    /// The connection waits for memory, for the service, or for the disk, without a deadline of its own.
+    Waiting,
+    /// The connection waits for the service, and the peer has finished sending: it may wait for the response or may have closed.
+    /// Limited by [`Config::write_deadline`].
+    WaitingForFinishedPeer,
+    /// The connection sends a response. Limited by [`Config::write_deadline`].
+    Sending,
+}
+
+/// The state of one connection by which the event loop decides whether to close it.
+pub(crate) struct Monitor {
+    phase: Cell<Phase>,
+    /// The number of checks of all connections (sweeps) that had been made when the connection's present deadline started.
+    since: Cell<u32>,
+    /// The number of checks that had been made when the connection began, until the service trusts its client; `None` from then on.
+    untrusted_since: Cell<Option<u32>>,
+    close_cause: Cell<Option<CloseCause>>,
+    waker: RefCell<Option<Waker>>,
+    /// The connection's traffic, and the memory held for its peer, which show whether the peer is too slow.
+    pub throughput: Throughput,
+}
+
+/// The reason for which the event loop closes a connection.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CloseCause {
+    /// A deadline has passed, or the broker is shutting down. The field has the reason as text for the log.
+    Deadline(&'static str),
+    /// Other connections need the memory held for the peer.
+    TooSlow(TooSlow),
+}
+
+impl Monitor {
+    /// Stores the waker of the connection's task, unless it is stored already. The event loop wakes the task to close the
+    /// connection.
+    pub fn set_waker(&self, cx: &Context<'_>) {
+        self.waker.borrow_mut().get_or_insert_with(|| cx.waker().clone());
+    }
+
+    pub fn phase(&self) -> Phase {
+        self.phase.get()
+    }
+
+    /// Returns the reason why the connection must close now; `None` if it may go on.
+    pub fn close_cause(&self) -> Option<CloseCause> {
+        self.close_cause.get()
+    }
+
+    fn close(&self, cause: CloseCause) {
+        self.close_cause.set(Some(cause));
+        self.wake();
+    }
+
+    /// Ends the deadline for the client's login, because the service trusts the client.
+    pub fn trust(&self) {
+        self.untrusted_since.set(None);
+    }
+
+    /// Returns whether the connection waits for its peer to send or to read.
+    fn is_peer_awaited(&self) -> bool {
+        matches!(self.phase.get(), Phase::PartialFrame | Phase::Sending)
+    }
+
+    fn wake(&self) {
+        if let Some(waker) = &*self.waker.borrow() {
+            waker.wake_by_ref();
+        }
+    }
+}
+
+/// The connections of one event loop, and their deadlines.
+pub(crate) struct Registry {
+    /// The number of checks of all connections (sweeps) so far, which serves as a coarse clock.
+    tick: Cell<u32>,
+    period: Duration,
+    deadlines: Deadlines,
+    monitors: RefCell<Vec<Weak<Monitor>>>,
+    /// The number of open connections.
+    open: Cell<usize>,
+    is_draining: Cell<bool>,
+    emptied: Notify,
+}
+
+/// The deadlines of the [`Config`], each as a number of periods between two checks of all connections.
+struct Deadlines {
+    handshake: u32,
+    idle: u32,
+    write: u32,
+}
+
+impl Registry {
+    pub fn new(config: &Config) -> Registry {
+        let shortest = config.idle.min(config.write_deadline).min(config.handshake);
+        let period = (shortest / 4).min(config.sweep).max(PERIOD_MIN);
+        let ticks =
+            |deadline: Duration| (deadline.as_millis() / period.as_millis()).try_into().unwrap_or(u32::MAX - 1) + 1;
+        Registry {
+            tick: Cell::new(0),
+            period,
+            deadlines: Deadlines {
+                handshake: ticks(config.handshake),
+                idle: ticks(config.idle),
+                write: ticks(config.write_deadline),
+            },
+            monitors: RefCell::default(),
+            open: Cell::new(0),
+            is_draining: Cell::new(false),
+            emptied: Notify::new(),
+        }
+    }
+
+    /// Adds a new connection, whose deadlines are checked from now on. The caller must call [`Registry::remove`] when the
+    /// connection ends.
+    pub fn add(&self) -> Rc<Monitor> {
+        let monitor = Rc::new(Monitor {
+            phase: Cell::new(Phase::Idle),
+            since: Cell::new(self.tick.get()),
+            untrusted_since: Cell::new(None),
+            close_cause: Cell::new(None),
+            waker: RefCell::default(),
+            throughput: Throughput::default(),
+        });
+        self.monitors.borrow_mut().push(Rc::downgrade(&monitor));
+        self.open.set(self.open.get() + 1);
+        monitor
+    }
+
+    /// Counts a connection as ended, so that a shutdown no longer waits for it.
+    pub fn remove(&self) {
+        self.open.set(self.open.get() - 1);
+        if self.open.get() == 0 {
+            self.emptied.notify_one();
+        }
+    }
+
+    /// Sets the phase of a connection, such as idle or sending, and restarts its deadline.
+    pub fn start_phase(&self, monitor: &Monitor, phase: Phase) {
+        monitor.phase.set(phase);
+        monitor.since.set(self.tick.get());
+    }
+
+    /// Begins the deadline for the login of the connection's client.
+    pub fn distrust(&self, monitor: &Monitor) {
+        monitor.untrusted_since.set(Some(self.tick.get()));
+    }
+
+    /// Returns the number of checks of all connections (sweeps) so far, which serves as a coarse clock.
+    pub fn tick(&self) -> u32 {
+        self.tick.get()
+    }
+
+    /// Returns whether the event loop is shutting down, so that connections close as soon as no response is pending.
+    pub fn is_draining(&self) -> bool {
+        self.is_draining.get()
+    }
+
+    /// Lets all connections finish their pending responses and waits until they have closed. Closes those that are left after
+    /// `grace`.
+    pub async fn drain(&self, grace: Duration) {
+        self.is_draining.set(true);
+        self.for_each(Monitor::wake);
+        if tokio::time::timeout(grace, self.wait_empty()).await.is_err() {
+            self.for_each(|monitor| monitor.close(CloseCause::Deadline("the broker has shut down")));
+            self.wait_empty().await;
+        }
+    }
+
+    /// Closes, once per period, the connections whose deadline has passed and, while memory from `budget` is short, those that
+    /// are too slow.
+    pub async fn sweep_forever(&self, budget: &Budget) {
+        let mut ticks = tokio::time::interval(self.period);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            let now = ticks.tick().await;
+            self.tick.set(self.tick.get().wrapping_add(1));
+            let shortages = [MemoryUse::SmallFrames, MemoryUse::LargeFrames, MemoryUse::Responses]
+                .map(|purpose| budget.share(purpose).shortage(now));
+            self.monitors.borrow_mut().retain(|monitor| monitor.strong_count() > 0);
+            self.for_each(|monitor| {
+                let bytes_per_second = monitor.throughput.sample(self.period).filter(|_| monitor.is_peer_awaited());
+                let too_slow = bytes_per_second.and_then(|speed| too_slow(monitor.throughput.held(), speed, shortages));
+                let cause = too_slow
+                    .map(CloseCause::TooSlow)
+                    .or_else(|| self.passed_deadline(monitor).map(CloseCause::Deadline));
+                if let Some(cause) = cause {
+                    monitor.close(cause);
+                }
+            });
+        }
+    }
+
+    /// Returns the reason to close a connection whose deadline has passed; `None` if it has not.
+    fn passed_deadline(&self, monitor: &Monitor) -> Option<&'static str> {
+        let age = self.tick.get().wrapping_sub(monitor.since.get());
+        let untrusted = monitor.untrusted_since.get().map(|since| self.tick.get().wrapping_sub(since));
+        if untrusted.is_some_and(|age| age > self.deadlines.handshake) {
+            return Some("the client took too long to log in");
+        }
+        match monitor.phase.get() {
+            Phase::Handshake if age > self.deadlines.handshake => Some("the peer took too long"),
+            Phase::Idle | Phase::PartialFrame if age > self.deadlines.idle => Some("idle for too long"),
+            Phase::Sending if age > self.deadlines.write => Some("the peer takes no bytes"),
+            Phase::WaitingForFinishedPeer if age > self.deadlines.write => {
+                Some("the peer has finished sending, and its response took too long")
+            }
+            _ => None,
+        }
+    }
+
+    async fn wait_empty(&self) {
+        while self.open.get() > 0 {
+            self.emptied.notified().await;
+        }
+    }
+
+    fn for_each(&self, visit: impl Fn(&Monitor)) {
+        for monitor in self.monitors.borrow().iter().filter_map(Weak::upgrade) {
+            visit(&monitor);
+        }
+    }
+}
+
+/// Limits the warnings about connections, so that peers cannot fill the disk with log lines.
+#[derive(Default)]
+pub(crate) struct WarningLimit {
+    tick: Cell<u32>,
+    /// The number of warnings about connections since the event loop last checked all its connections, those that were not logged
+    /// included.
+    logged: Cell<u32>,
+}
+
+impl WarningLimit {
+    /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of checks of all
+    /// connections so far; after each check, a few more warnings are allowed.
+    pub fn allow(&self, tick: u32) -> bool {
+        if self.tick.replace(tick) != tick {
+            self.logged.set(0);
+        }
+        self.logged.set(self.logged.get().saturating_add(1));
+        self.logged.get() <= WARNINGS_PER_TICK
+    }
+}

@@ -1,0 +1,22 @@
+//! The state that the connections of one event loop share.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::connection::cold_reads::ColdReads;
+use crate::connection::deadlines::{Registry, WarningLimit};
+use crate::memory::buffer_pool::Buffers;
+use crate::socket::tls_buffers::TlsBuffers;
+use crate::{Config, LoopStats};
+
+/// The state that the connections of one event loop share.
+pub(crate) struct LoopContext {
+    pub config: Arc<Config>,
+    pub stats: Arc<LoopStats>,
+    pub buffers: Rc<Buffers>,
+    pub tls_buffers: Rc<TlsBuffers>,
+    pub registry: Registry,
+    /// The threads that read from the disk. All event loops share them.
+    pub cold_reads: Arc<ColdReads>,
+    pub warning_limit: WarningLimit,
+}

@@ -1,0 +1,77 @@
+//! Sending the responses of an outbox in order: encoded bytes by `send`, large file bodies by `sendfile`.
+
+use std::io::{self, ErrorKind};
+use std::task::{Context, Poll};
+
+use crate::loop_stats::LoopStats;
+use crate::outbox::page_cache_probe::PageCacheProbe;
+use crate::outbox::{Outbox, Segment};
+use crate::socket::plain_stream::Sent;
+use crate::socket::stream::Stream;
+use crate::socket::{SendStep, Socket};
+
+/// The number of bytes that one connection may send before the other tasks of its event loop run; sending them takes about half a
+/// millisecond.
+const BYTES_PER_POLL: u64 = 4 << 20;
+
+/// Sends responses until the outbox is empty or its next bytes must first be read from the disk. Calls `on_sent` with the number
+/// of bytes whenever the socket took some.
+pub(crate) fn poll_send_outbox(
+    socket: &mut Socket,
+    outbox: &mut Outbox,
+    page_cache: &PageCacheProbe,
+    stats: &LoopStats,
+    cx: &mut Context<'_>,
+    on_sent: impl Fn(usize),
+) -> Poll<io::Result<()>> {
+    let start = stats.bytes_out.value();
+    socket.poll_send(cx, |stream| {
+        let before = stats.bytes_out.value();
+        if before - start > BYTES_PER_POLL {
+            return Ok(SendStep::Yield);
+        }
+        let step = send_segment(stream, outbox, page_cache, stats)?;
+        on_sent((stats.bytes_out.value() - before) as usize);
+        Ok(step)
+    })
+}
+
+/// Sends the next part of the responses in the outbox with one system call.
+fn send_segment(
+    stream: &mut Stream,
+    outbox: &mut Outbox,
+    page_cache: &PageCacheProbe,
+    stats: &LoopStats,
+) -> io::Result<SendStep> {
+    let needs_disk = outbox.needs_disk_read(page_cache);
+    match outbox.segment() {
+        None => stream.flush().map(|()| SendStep::Done),
+        Some(Segment::Bytes { bytes, is_before_file }) => {
+            // The head of a response may share a packet with the body that follows, unless the body must wait for the disk.
+            let sent = stream.send(bytes, is_before_file && !needs_disk)?;
+            outbox.advance_bytes(sent.len);
+            stats.bytes_out.add(sent.len as u64);
+            Ok(next_step(&sent))
+        }
+        Some(Segment::File(_)) if needs_disk => Ok(SendStep::Done),
+        Some(Segment::File(slice)) => {
+            let sent = stream.send_file(slice, outbox.cached_len())?;
+            if sent.len == 0 {
+                return Err(io::Error::new(
+                    ErrorKind::UnexpectedEof,
+                    "a file is shorter than the response that sends it",
+                ));
+            }
+            outbox.advance_file(sent.len as u32);
+            stats.bytes_out.add(sent.len as u64);
+            if stream.is_plain() {
+                stats.bytes_by_sendfile.add(sent.len as u64);
+            }
+            Ok(next_step(&sent))
+        }
+    }
+}
+
+fn next_step(sent: &Sent) -> SendStep {
+    if sent.is_full { SendStep::SocketFull } else { SendStep::Continue }
+}

@@ -1,0 +1,125 @@
+//! Messages from other threads to an event loop.
+
+use std::cell::RefCell;
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, Waker};
+
+use tokio::sync::oneshot;
+use tokio::task::AbortHandle;
+
+use crate::admission::connection_counts::AcceptedConnection;
+
+thread_local! {
+    /// The inbox of the event loop that runs on this thread.
+    static CURRENT: RefCell<Option<Arc<Inbox>>> = const { RefCell::new(None) };
+}
+
+/// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message after that
+/// wakes the event loop.
+#[derive(Debug, Default)]
+pub(crate) struct Inbox(Mutex<Queue>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    messages: Messages,
+    /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need not wake
+    /// it.
+    is_loop_woken: bool,
+    reader: Option<Waker>,
+    is_closed: bool,
+}
+
+/// The messages from other threads that an event loop takes from its inbox at once.
+#[derive(Default)]
+pub(crate) struct Messages {
+    /// The tasks of the event loop that other threads want to wake.
+    pub wakes: Vec<Waker>,
+    /// New connections for the event loop to serve.
+    pub connections: Vec<AcceptedConnection>,
+    /// A function that starts accepting connections on the event loop.
+    pub start_accepting: Option<StartAccepting>,
+    pub shutdown: Option<Shutdown>,
+    /// The senders of pings, to answer at once, which shows that the event loop still runs.
+    pub pings: Vec<oneshot::Sender<()>>,
+}
+
+/// Starts the tasks that accept connections, on the thread of the event loop. Aborting the returned tasks closes the listeners.
+pub(crate) type StartAccepting = Box<dyn FnOnce() -> Vec<AbortHandle> + Send>;
+
+/// The way in which an event loop ends. A later message replaces an earlier one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shutdown {
+    /// Connections close after their pending responses are sent.
+    Drain,
+    /// All connections close at once, without their pending responses.
+    Now,
+}
+
+impl Inbox {
+    /// Returns the inbox of the event loop on this thread; `None` on other threads.
+    pub fn current() -> Option<Arc<Inbox>> {
+        CURRENT.with_borrow(Clone::clone)
+    }
+
+    /// Makes this the inbox of the event loop on this thread.
+    pub fn install(self: &Arc<Inbox>) {
+        CURRENT.set(Some(Arc::clone(self)));
+    }
+
+    /// Returns whether this is the inbox of the event loop on this thread.
+    pub fn is_current(&self) -> bool {
+        CURRENT.with_borrow(|current| current.as_ref().is_some_and(|c| std::ptr::eq(&**c, self)))
+    }
+
+    /// Drops all messages to the event loop, those that come later included, because the loop has ended.
+    pub fn close(&self) {
+        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        queue.is_closed = true;
+        let left = (std::mem::take(&mut queue.messages), queue.reader.take());
+        drop(queue);
+        drop(left);
+    }
+
+    /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still wait in
+    /// the queue.
+    pub fn post(&self, add: impl FnOnce(&mut Messages)) {
+        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if queue.is_closed {
+            drop(queue);
+            add(&mut Messages::default());
+            return;
+        }
+        add(&mut queue.messages);
+        if queue.is_loop_woken {
+            return;
+        }
+        queue.is_loop_woken = true;
+        let reader = queue.reader.clone();
+        drop(queue);
+        if let Some(reader) = reader {
+            reader.wake();
+        }
+    }
+
+    /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its vectors is
+    /// used again.
+    pub fn poll_take(&self, cx: &Context<'_>, messages: &mut Messages) -> Poll<()> {
+        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if !queue.is_loop_woken {
+            if !queue.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {
+                queue.reader = Some(cx.waker().clone());
+            }
+            return Poll::Pending;
+        }
+        queue.is_loop_woken = false;
+        std::mem::swap(&mut queue.messages, messages);
+        Poll::Ready(())
+    }
+}
+
+impl fmt::Debug for Messages {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Messages").field("shutdown", &self.shutdown).finish_non_exhaustive()
+    }
+}

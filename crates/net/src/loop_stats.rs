@@ -1,0 +1,72 @@
+//! Counters of one event loop.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use crate::socket::tls_error::HandshakeFailure;
+
+/// A counter that one thread increments and any thread reads.
+#[derive(Debug, Default)]
+pub struct Counter(AtomicU64);
+
+impl Counter {
+    /// Returns the current value of the counter.
+    pub fn value(&self) -> u64 {
+        self.0.load(Relaxed)
+    }
+
+    /// Adds `n` to the counter. Only one thread at a time may call this, usually that of the event loop; of two simultaneous
+    /// additions one may be lost. So a load and a store suffice, without a locked instruction in the hot path.
+    #[inline]
+    pub fn add(&self, n: u64) {
+        self.0.store(self.0.load(Relaxed).wrapping_add(n), Relaxed);
+    }
+}
+
+/// The number of failed TLS handshakes for each [`HandshakeFailure`].
+#[derive(Debug, Default)]
+pub struct HandshakeFailures([Counter; HandshakeFailure::ALL.len()]);
+
+impl HandshakeFailures {
+    /// Returns the number of TLS handshakes that failed for `reason`.
+    pub fn value(&self, reason: HandshakeFailure) -> u64 {
+        self.0[reason as usize].value()
+    }
+
+    pub(crate) fn add(&self, reason: HandshakeFailure) {
+        self.0[reason as usize].add(1);
+    }
+}
+
+/// The counters of one event loop since its start.
+#[derive(Debug, Default)]
+pub struct LoopStats {
+    /// The number of connections that this event loop has begun to serve.
+    pub connections_opened: Counter,
+    /// The number of connections of this event loop that have ended.
+    pub connections_closed: Counter,
+    /// The number of connections that were closed because their peers were too slow for the memory that others waited for.
+    pub connections_too_slow: Counter,
+    /// The number of completed TLS handshakes.
+    pub handshakes: Counter,
+    /// The numbers of failed TLS handshakes, by reason.
+    pub handshakes_failed: HandshakeFailures,
+    /// The number of request frames that the service has taken.
+    pub frames: Counter,
+    /// The number of bytes received from clients.
+    pub bytes_in: Counter,
+    /// The number of bytes sent to clients, including those sent by `sendfile`.
+    pub bytes_out: Counter,
+    /// The number of bytes sent from the page cache by `sendfile`.
+    pub bytes_by_sendfile: Counter,
+    /// The number of bytes of responses that had to be read from the disk before they were sent.
+    pub bytes_cold: Counter,
+    /// The number of calls of [`Service::turn`](crate::Service::turn).
+    pub turns: Counter,
+    /// The number of wake-ups of this event loop's tasks by other threads.
+    pub wakes_from_outside: Counter,
+    /// The number of replies to [`LoopObserver::ping`](crate::LoopObserver::ping).
+    pub pongs: Counter,
+    /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most one write
+    /// to an eventfd.
+    pub inbox_batches: Counter,
+}

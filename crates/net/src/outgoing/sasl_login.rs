@@ -1,0 +1,285 @@
+//! [`Sasl`]: the login of this process at a broker, and the requests with which it logs in.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use host::{Disk, Rng};
+use sasl::jaas::{JaasError, LoginModule};
+use sasl::{Client, ClientStep, Login, Mechanism, NONCE_LEN, Password};
+use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use wire::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
+use wire::{Api, ApiKey, ErrorCode};
+
+use super::response_frame::ResponseFrame;
+use super::tls_client::Tls;
+
+/// The correlation id of all requests with which a client logs in. Only one of them is under way at a time.
+const CORRELATION_ID: i32 = i32::MAX;
+/// The part of a session's lifetime after which the client logs in again, in percent. Kafka's clients choose from 85 to 95.
+const RENEWAL_PERCENT: u32 = 85;
+
+/// The protection of connections that this process opens. By default there is none.
+#[derive(Clone, Default)]
+pub struct Protection {
+    /// The TLS settings of the connections; `None` if they are not encrypted.
+    pub tls: Option<Tls>,
+    /// The login of this process; `None` if it doesn't log in.
+    pub sasl: Option<Sasl>,
+}
+
+/// The login of this process at brokers. Clones are cheap.
+#[derive(Clone)]
+pub struct Sasl(Source);
+
+/// The origin of a login for a new connection.
+#[derive(Clone)]
+enum Source {
+    /// A login that doesn't change.
+    Fixed(Arc<Login>),
+    /// A file with a token, which somebody else replaces before the token expires.
+    TokenFile(Arc<PathBuf>),
+}
+
+/// The error for SASL settings that cannot be used. Its text names the key.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SaslError {
+    /// The mechanism isn't supported.
+    #[error("sasl.mechanism={0} is not supported: possible are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER")]
+    Mechanism(String),
+    /// The login configuration can't be read.
+    #[error("sasl.jaas.config: {0}")]
+    Jaas(#[from] JaasError),
+    /// The login configuration has no name or no password.
+    #[error("sasl.jaas.config has no {0}")]
+    Missing(&'static str),
+    /// There is no token.
+    #[error(
+        "OAUTHBEARER needs a token: name a file that has one with sasl.oauthbearer.token.endpoint.url=file:///PATH"
+    )]
+    NoToken,
+    /// The login configuration has a delegation token for a mechanism other than SCRAM.
+    #[error(
+        "sasl.jaas.config has a delegation token (tokenauth), which needs sasl.mechanism=SCRAM-SHA-256 or SCRAM-SHA-512"
+    )]
+    DelegationToken,
+}
+
+impl Sasl {
+    /// Creates a login that doesn't change.
+    pub fn new(login: Login) -> Sasl {
+        Sasl(Source::Fixed(Arc::new(login)))
+    }
+
+    /// Creates a login by the token in a file (OAUTHBEARER). Each new connection reads the file.
+    pub fn token_file(path: PathBuf) -> Sasl {
+        Sasl(Source::TokenFile(Arc::new(path)))
+    }
+
+    /// Reads Kafka's settings for the login of a client. `value_of` returns the value of a key such as `sasl.mechanism`, or `None` if it
+    /// isn't set. Without a mechanism, the client uses `default`.
+    ///
+    /// # Errors
+    /// A value is missing or invalid.
+    pub fn read(value_of: impl Fn(&str) -> Option<String>, default: Mechanism) -> Result<Sasl, SaslError> {
+        let name = value_of("sasl.mechanism").unwrap_or_else(|| default.name().to_owned());
+        let mechanism = Mechanism::parse(name.trim()).ok_or(SaslError::Mechanism(name))?;
+        if mechanism == Mechanism::OauthBearer {
+            let url = value_of("sasl.oauthbearer.token.endpoint.url").ok_or(SaslError::NoToken)?;
+            let path = url.strip_prefix("file:").ok_or(SaslError::NoToken)?;
+            let path = path.strip_prefix("//").unwrap_or(path);
+            return Ok(Sasl::token_file(PathBuf::from(path)));
+        }
+        let module = LoginModule::parse(&value_of("sasl.jaas.config").ok_or(JaasError::Empty)?)?;
+        let option = |name: &'static str| module.option(name).map(str::to_owned).ok_or(SaslError::Missing(name));
+        let (user, password) = (option("username")?, Password::new(option("password")?));
+        let is_delegated = module.option("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        match mechanism {
+            Mechanism::Scram(hash) => Ok(Sasl::new(Login::Scram { hash, user, password, is_delegated })),
+            _ if is_delegated => Err(SaslError::DelegationToken),
+            _ => Ok(Sasl::with_password(mechanism, user, password)),
+        }
+    }
+
+    /// Creates a login by a password. The mechanism must be PLAIN or one of SCRAM; OAUTHBEARER sends the password as the token.
+    pub fn with_password(mechanism: Mechanism, user: String, password: Password) -> Sasl {
+        Sasl::new(match mechanism {
+            Mechanism::Plain => Login::Plain { user, password },
+            Mechanism::Scram(hash) => Login::Scram { hash, user, password, is_delegated: false },
+            Mechanism::OauthBearer => Login::Token(password),
+        })
+    }
+
+    /// Returns the login for a new connection.
+    fn login(&self) -> Result<Arc<Login>, String> {
+        match &self.0 {
+            Source::Fixed(login) => Ok(Arc::clone(login)),
+            Source::TokenFile(path) => {
+                let failed = |reason: String| format!("cannot read the token in {}: {reason}", path.display());
+                let bytes = Disk::real().read(path).map_err(|error| failed(error.to_string()))?;
+                let token = String::from_utf8(bytes).map_err(|_| failed("it is not text".to_owned()))?;
+                Ok(Arc::new(Login::Token(Password::new(token.trim()))))
+            }
+        }
+    }
+}
+
+impl fmt::Debug for Sasl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Source::Fixed(login) => fmt::Debug::fmt(login, f),
+            Source::TokenFile(path) => f.debug_tuple("TokenFile").field(path).finish(),
+        }
+    }
+}
+
+/// The exchange of requests and responses in which a client logs in. It does no I/O.
+pub(super) struct LogIn {
+    login: Arc<Login>,
+    client: Client,
+    client_id: String,
+    /// The highest version of SaslAuthenticate that the broker supports.
+    version: i16,
+    next: SaslRequest,
+}
+
+/// The next request of a [`LogIn`].
+enum SaslRequest {
+    Handshake,
+    Authenticate(Vec<u8>),
+}
+
+/// An encoded request, with the facts that are needed to read its response.
+pub(super) struct EncodedRequest {
+    pub api: ApiKey,
+    pub version: i16,
+    pub correlation_id: i32,
+    pub frame: Vec<u8>,
+}
+
+/// The state of a [`LogIn`] after a response.
+pub(super) enum Progress {
+    /// Another request has to follow.
+    Continue,
+    /// The client is logged in. It must log in again after this time, if there is one.
+    Done(Option<Duration>),
+}
+
+impl LogIn {
+    /// Begins to log in. `versions` are those of SaslAuthenticate that the broker supports, if it says so.
+    pub fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LogIn, String> {
+        let mut nonce = [0; NONCE_LEN];
+        Rng::os().fill(&mut nonce);
+        let version = max_version.unwrap_or(0).clamp(0, SaslAuthenticateRequest::VERSIONS.max);
+        let (login, client_id) = (sasl.login()?, client_id.to_owned());
+        let client = Client::new(Arc::clone(&login), nonce);
+        Ok(LogIn { login, client, client_id, version, next: SaslRequest::Handshake })
+    }
+
+    /// Returns the next request.
+    pub fn request(&self) -> EncodedRequest {
+        let (mut frame, client_id) = (Vec::new(), Some(self.client_id.as_str()));
+        let (api, version) = match &self.next {
+            SaslRequest::Handshake => {
+                let version = SaslHandshakeRequest::VERSIONS.max;
+                let request = SaslHandshakeRequest { mechanism: self.login.mechanism().name() };
+                wire::encode_request(&mut frame, CORRELATION_ID, client_id, version, &request);
+                (SaslHandshakeRequest::API_KEY, version)
+            }
+            SaslRequest::Authenticate(message) => {
+                let request = SaslAuthenticateRequest { auth_bytes: message };
+                wire::encode_request(&mut frame, CORRELATION_ID, client_id, self.version, &request);
+                (SaslAuthenticateRequest::API_KEY, self.version)
+            }
+        };
+        EncodedRequest { api, version, correlation_id: CORRELATION_ID, frame }
+    }
+
+    /// Evaluates the response to the latest request. Fails with a text for the user.
+    pub fn receive(&mut self, response: &ResponseFrame) -> Result<Progress, String> {
+        match &self.next {
+            SaslRequest::Handshake => {
+                let response = response.read::<SaslHandshakeResponse<'_>>().map_err(|error| error.to_string())?;
+                self.check_handshake(&response)?;
+                self.next = SaslRequest::Authenticate(self.client.first());
+                Ok(Progress::Continue)
+            }
+            SaslRequest::Authenticate(_) => {
+                let response = response.read::<SaslAuthenticateResponse<'_>>().map_err(|error| error.to_string())?;
+                if !response.error_code.is_none() {
+                    let text = response.error_message.unwrap_or_else(|| response.error_code.message());
+                    return Err(format!("{} was refused: {text}", self.who()));
+                }
+                let lifetime_ms = u64::try_from(response.session_lifetime_ms).unwrap_or(0);
+                let step = self.client.respond(response.auth_bytes);
+                match step.map_err(|error| format!("{} failed: {error}", self.who()))? {
+                    ClientStep::Send(message) => {
+                        self.next = SaslRequest::Authenticate(message);
+                        Ok(Progress::Continue)
+                    }
+                    ClientStep::Done => {
+                        let lifetime = Some(Duration::from_millis(lifetime_ms)).filter(|time| !time.is_zero());
+                        Ok(Progress::Done(lifetime.map(|time| time * RENEWAL_PERCENT / 100)))
+                    }
+                }
+            }
+        }
+    }
+
+    fn check_handshake(&self, response: &SaslHandshakeResponse<'_>) -> Result<(), String> {
+        let mechanism = self.login.mechanism();
+        match response.error_code {
+            ErrorCode::NONE => Ok(()),
+            ErrorCode::UNSUPPORTED_SASL_MECHANISM => {
+                let supported: Vec<&str> = response.mechanisms.iter().collect();
+                Err(format!("the broker doesn't take logins by {mechanism}, but by {}", supported.join(", ")))
+            }
+            ErrorCode::ILLEGAL_SASL_STATE => Err("nobody logs in at this port: connect without a user".to_owned()),
+            error => Err(format!("{} was refused: {error}", self.who())),
+        }
+    }
+
+    /// Returns a text that names the login, without its secret.
+    fn who(&self) -> String {
+        match &*self.login {
+            Login::Plain { user, .. } | Login::Scram { user, .. } => {
+                format!("the login of `{user}` by {}", self.login.mechanism())
+            }
+            Login::Token(_) => "the login by a token".to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(pairs: &[(&str, &str)]) -> Result<Sasl, SaslError> {
+        let value = |key: &str| pairs.iter().find(|(name, _)| *name == key).map(|(_, value)| (*value).to_owned());
+        Sasl::read(value, Mechanism::Plain)
+    }
+
+    #[test]
+    fn the_settings_of_kafkas_clients_are_read() {
+        let jaas = ("sasl.jaas.config", "x.ScramLoginModule required username=\"alice\" password=\"hunter2\";");
+        let scram = read(&[("sasl.mechanism", "SCRAM-SHA-512"), jaas]).unwrap();
+        assert_eq!(scram.login().unwrap().mechanism().name(), "SCRAM-SHA-512");
+        assert!(format!("{scram:?}").contains("alice") && !format!("{scram:?}").contains("hunter2"));
+        assert_eq!(read(&[jaas]).unwrap().login().unwrap().mechanism(), Mechanism::Plain);
+        let token = [("sasl.mechanism", "OAUTHBEARER"), ("sasl.oauthbearer.token.endpoint.url", "file:///no/token")];
+        assert!(read(&token).unwrap().login().unwrap_err().starts_with("cannot read the token in /no/token"));
+        for (pairs, error) in [
+            (vec![], SaslError::Jaas(JaasError::Empty)),
+            (vec![("sasl.mechanism", "GSSAPI")], SaslError::Mechanism("GSSAPI".to_owned())),
+            (vec![("sasl.mechanism", "OAUTHBEARER")], SaslError::NoToken),
+            (vec![("sasl.jaas.config", "x required username=a;")], SaslError::Missing("password")),
+            (
+                vec![("sasl.jaas.config", "x required username=a password=b tokenauth=true;")],
+                SaslError::DelegationToken,
+            ),
+        ] {
+            assert_eq!(read(&pairs).map(drop), Err(error), "{pairs:?}");
+        }
+    }
+}

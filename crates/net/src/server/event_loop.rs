@@ -1,0 +1,141 @@
+//! An event loop: a thread with a single-threaded runtime that serves many connections.
+
+use std::future::poll_fn;
+use std::io;
+use std::pin::pin;
+use std::rc::Rc;
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};
+use tokio::task::{AbortHandle, spawn_local};
+
+use crate::connection;
+use crate::connection::cold_reads::ColdReads;
+use crate::connection::deadlines::{Registry, WarningLimit};
+use crate::connection::loop_context::LoopContext;
+use crate::loop_inbox::{Inbox, Messages, Shutdown};
+use crate::memory::budget::Budget;
+use crate::memory::buffer_pool::Buffers;
+use crate::{Config, LoopStats, Service};
+
+/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its end.
+#[derive(Debug)]
+pub(crate) struct LoopHandle {
+    pub inbox: Arc<Inbox>,
+    pub metrics: RuntimeMetrics,
+    pub stats: Arc<LoopStats>,
+    pub thread: thread::JoinHandle<()>,
+}
+
+/// Starts the thread of event loop number `index`, and returns when its runtime is running.
+pub(crate) fn spawn<S: Service>(
+    index: usize,
+    config: Arc<Config>,
+    budget: Arc<Budget>,
+    cold_reads: Arc<ColdReads>,
+    service: Arc<S>,
+) -> io::Result<LoopHandle> {
+    let inbox = Arc::new(Inbox::default());
+    let stats = Arc::new(LoopStats::default());
+    let (started, starting) = mpsc::sync_channel(1);
+    let thread = thread::Builder::new().name(format!("loop-{index}")).spawn({
+        let (inbox, stats) = (Arc::clone(&inbox), Arc::clone(&stats));
+        move || match runtime() {
+            Ok(runtime) => {
+                // The starting thread waits for this one message, so the send succeeds.
+                let _ = started.send(Ok(runtime.handle().metrics()));
+                let context = Rc::new(LoopContext {
+                    registry: Registry::new(&config),
+                    buffers: Rc::new(Buffers::new(budget)),
+                    tls_buffers: Rc::default(),
+                    config,
+                    stats,
+                    cold_reads,
+                    warning_limit: WarningLimit::default(),
+                });
+                inbox.install();
+                let _close_at_end = CloseInbox(Arc::clone(&inbox));
+                runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
+            }
+            Err(e) => {
+                let _ = started.send(Err(e));
+            }
+        }
+    })?;
+    let metrics =
+        starting.recv().map_err(|_| io::Error::other("the thread of an event loop ended as it started"))??;
+    Ok(LoopHandle { inbox, metrics, stats, thread })
+}
+
+/// Closes the inbox of an event loop when dropped, so also after a panic.
+struct CloseInbox(Arc<Inbox>);
+
+impl Drop for CloseInbox {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+/// Creates the runtime of an event loop, whose tasks stay on this thread. A wake-up on the thread itself is a push to the
+/// runtime's queue. A `LocalSet` in another kind of runtime would write an eventfd whenever the I/O driver wakes a task.
+fn runtime() -> io::Result<LocalRuntime> {
+    Builder::new_current_thread().enable_io().enable_time().build_local(LocalOptions::default())
+}
+
+struct EventLoop<S> {
+    context: Rc<LoopContext>,
+    inbox: Arc<Inbox>,
+    service: Arc<S>,
+    /// The tasks that accept connections. Only event loop 0 has any, because it accepts for all.
+    acceptors: Vec<AbortHandle>,
+}
+
+impl<S: Service> EventLoop<S> {
+    async fn run(mut self) {
+        spawn_local(sweep(Rc::clone(&self.context)));
+        let shutdown = self.handle_messages().await;
+        self.acceptors.drain(..).for_each(|task| task.abort());
+        let grace = if shutdown == Shutdown::Drain { self.context.config.drain } else { Duration::ZERO };
+        let context = Rc::clone(&self.context);
+        let mut drained = pin!(context.registry.drain(grace));
+        loop {
+            // Pending responses may still need wake-ups from other event loops.
+            tokio::select! {
+                () = &mut drained => return,
+                _ = self.handle_messages() => {}
+            }
+        }
+    }
+
+    /// Handles messages from other threads until one of them asks for a shutdown.
+    async fn handle_messages(&mut self) -> Shutdown {
+        let mut messages = Messages::default();
+        loop {
+            poll_fn(|cx| self.inbox.poll_take(cx, &mut messages)).await;
+            let stats = &self.context.stats;
+            stats.inbox_batches.add(1);
+            stats.wakes_from_outside.add(messages.wakes.len() as u64);
+            messages.wakes.drain(..).for_each(|waker| waker.wake());
+            for ping in messages.pings.drain(..) {
+                stats.pongs.add(1);
+                // The sender of the ping may have stopped waiting.
+                let _ = ping.send(());
+            }
+            for accepted in messages.connections.drain(..) {
+                spawn_local(connection::serve(Rc::clone(&self.context), Arc::clone(&self.service), accepted));
+            }
+            if let Some(start_accepting) = messages.start_accepting.take() {
+                self.acceptors = start_accepting();
+            }
+            if let Some(shutdown) = messages.shutdown.take() {
+                return shutdown;
+            }
+        }
+    }
+}
+
+async fn sweep(context: Rc<LoopContext>) {
+    context.registry.sweep_forever(&context.buffers.budget).await;
+}

@@ -1,0 +1,103 @@
+//! The stream of one connection, unencrypted or encrypted. [`Socket`](crate::socket::Socket) decides when to call it.
+
+use std::io;
+use std::task::{Context, Poll};
+
+use host::FileSlice;
+
+use crate::socket::plain_stream::{PeerState, PlainStream, Received, Sent};
+use crate::socket::tls_stream::TlsStream;
+
+/// The byte stream of one client's connection, unencrypted or encrypted.
+pub(crate) enum Stream {
+    Plain(PlainStream),
+    Tls(Box<TlsStream>),
+}
+
+impl Stream {
+    /// Waits until the socket may have bytes to receive.
+    pub fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.tcp().poll_readable(cx)
+    }
+
+    /// Waits until the socket may take bytes to send.
+    pub fn poll_writable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.tcp().poll_writable(cx)
+    }
+
+    /// Records that the socket has no bytes to receive, so that [`Stream::poll_readable`] waits for the next event of the kernel.
+    pub fn clear_readable(&self) {
+        self.tcp().clear_readable();
+    }
+
+    /// Records that the socket is full, so that [`Stream::poll_writable`] waits for the next event of the kernel.
+    pub fn clear_writable(&self) {
+        self.tcp().clear_writable();
+    }
+
+    /// Receives bytes, decrypted if necessary, which fill `first`, then `second`.
+    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<Received> {
+        match self {
+            Stream::Plain(stream) => stream.receive(first, second),
+            Stream::Tls(stream) => stream.receive(first, second),
+        }
+    }
+
+    /// Sends as many bytes from the front of `bytes` as the stream takes. `more_follows` lets the kernel delay an incomplete
+    /// packet until the next call (`MSG_MORE`).
+    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+        match self {
+            Stream::Plain(stream) => stream.send(bytes, more_follows),
+            Stream::Tls(stream) => stream.send(bytes, more_follows),
+        }
+    }
+
+    /// Sends at most `len` bytes from the start of the file range `slice`; none at the end of the file.
+    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<Sent> {
+        match self {
+            Stream::Plain(stream) => stream.send_file(slice, len),
+            Stream::Tls(stream) => stream.send_file(slice, len),
+        }
+    }
+
+    /// Sends the encrypted bytes that the socket did not take before. Fails with `WouldBlock` if the socket is full.
+    pub fn flush(&mut self) -> io::Result<()> {
+        match self {
+            Stream::Plain(_) => Ok(()),
+            Stream::Tls(stream) => stream.flush(),
+        }
+    }
+
+    /// Returns whether the kernel has all bytes that the stream accepted for sending.
+    pub fn is_flushed(&self) -> bool {
+        match self {
+            Stream::Plain(_) => true,
+            Stream::Tls(stream) => stream.is_flushed(),
+        }
+    }
+
+    /// Returns the number of bytes that the stream accepted for sending and holds in memory, because the kernel did not take them.
+    pub fn unsent_len(&self) -> usize {
+        match self {
+            Stream::Plain(_) => 0,
+            Stream::Tls(stream) => stream.unsent_len(),
+        }
+    }
+
+    /// Returns whether the stream is unencrypted, so that the kernel sends files without a copy.
+    pub fn is_plain(&self) -> bool {
+        matches!(self, Stream::Plain(_))
+    }
+
+    /// Asks the kernel whether the connection is gone and whether the peer has finished sending.
+    pub fn peer_state(&self) -> PeerState {
+        self.tcp().peer_state()
+    }
+
+    fn tcp(&self) -> &PlainStream {
+        match self {
+            Stream::Plain(stream) => stream,
+            Stream::Tls(stream) => stream.tcp(),
+        }
+    }
+}

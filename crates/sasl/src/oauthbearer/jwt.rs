@@ -1,0 +1,100 @@
+//! [`TokenRules`]: checks tokens in the format JWT (RFC 7519), as Kafka's `BrokerJwtValidator` does.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use serde_json::Value;
+
+use super::jwks::Jwks;
+use crate::jwt_error::TokenError;
+
+/// The rules by which a server accepts a token. All of them must hold.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TokenRules {
+    /// The only accepted issuer (`iss`).
+    pub issuer: String,
+    /// The audiences (`aud`), one of which a token must have.
+    pub audiences: Vec<String>,
+    /// The claim with the name of the user: `sub`, unless the operator chose another one.
+    pub user_claim: String,
+    /// The largest difference between the clocks of the server and the issuer, in seconds.
+    pub clock_skew_s: i64,
+}
+
+/// A token that was accepted.
+#[derive(Debug, PartialEq, Eq)]
+pub struct AcceptedToken {
+    /// The name of the user.
+    pub user: String,
+    /// The time when the token expires, in milliseconds since 1970.
+    pub expires_ms: i64,
+}
+
+impl TokenRules {
+    /// Checks `token` at the time `now_ms`, which is in milliseconds since 1970.
+    pub(crate) fn check(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> Result<AcceptedToken, TokenError> {
+        let keys = keys.ok_or(TokenError::NoKeys)?;
+        let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Format)?;
+        let (header, claims) = signed.split_once('.').ok_or(TokenError::Format)?;
+        let header = object(header)?;
+        // An extension that the issuer calls critical must not be ignored (RFC 7515, section 4.1.11).
+        let algorithm = header["alg"].as_str().filter(|_| header["crit"].is_null()).ok_or(TokenError::Format)?;
+        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| TokenError::Format)?;
+        if !keys.verify(header["kid"].as_str(), algorithm, signed.as_bytes(), &signature) {
+            return Err(TokenError::Signature(algorithm.chars().take(16).collect()));
+        }
+        self.check_claims(&object(claims)?, now_ms)
+    }
+
+    /// Returns whether `token` names a key that isn't among `keys`, and would be accepted otherwise. Then the issuer may have replaced its
+    /// keys. While no keys are known, every key is missing.
+    pub fn lacks_key(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> bool {
+        let mut parts = token.split('.').map(object);
+        let (Some(Ok(header)), Some(Ok(claims))) = (parts.next(), parts.next()) else { return false };
+        let is_missing = keys.is_none_or(|keys| header["kid"].as_str().is_some_and(|id| !keys.has(id)));
+        is_missing && self.check_claims(&claims, now_ms).is_ok()
+    }
+
+    /// Returns the user that `token` names, without any check of the token.
+    pub(crate) fn claimed_user(&self, token: &str) -> Option<String> {
+        object(token.split('.').nth(1)?).ok()?[&self.user_claim].as_str().map(str::to_owned)
+    }
+
+    fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<AcceptedToken, TokenError> {
+        let invalid = |name: &str| TokenError::Claim(name.to_owned());
+        let seconds = |name: &str| claims[name].as_f64().filter(|time| time.abs() < 1e11).map(|time| time as i64);
+        let now_s = now_ms.div_euclid(1000);
+        let expires_s = seconds("exp").ok_or_else(|| invalid("exp"))?;
+        if now_s >= expires_s + self.clock_skew_s {
+            return Err(TokenError::Expired(now_s - expires_s));
+        }
+        seconds("iat").ok_or_else(|| invalid("iat"))?;
+        if !claims["nbf"].is_null() {
+            let valid_from_s = seconds("nbf").ok_or_else(|| invalid("nbf"))?;
+            if now_s < valid_from_s - self.clock_skew_s {
+                return Err(TokenError::Early(valid_from_s - now_s));
+            }
+        }
+        let issuer = claims["iss"].as_str().ok_or_else(|| invalid("iss"))?;
+        if issuer != self.issuer {
+            return Err(TokenError::Issuer(issuer.chars().take(200).collect()));
+        }
+        let is_expected =
+            |audience: &Value| audience.as_str().is_some_and(|one| self.audiences.iter().any(|all| all == one));
+        let is_for_us = match &claims["aud"] {
+            Value::Array(audiences) => audiences.iter().any(is_expected),
+            audience => is_expected(audience),
+        };
+        if !is_for_us {
+            return Err(TokenError::Audience);
+        }
+        let user = claims[&*self.user_claim].as_str().map(str::trim).filter(|user| !user.is_empty());
+        let user = user.ok_or_else(|| invalid(&self.user_claim))?.to_owned();
+        Ok(AcceptedToken { user, expires_ms: expires_s * 1000 })
+    }
+}
+
+/// Decodes a part of a token, which is a JSON object in base64.
+fn object(part: &str) -> Result<Value, TokenError> {
+    let json = URL_SAFE_NO_PAD.decode(part).ok().and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
+    json.filter(Value::is_object).ok_or(TokenError::Format)
+}

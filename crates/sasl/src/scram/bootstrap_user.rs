@@ -1,0 +1,177 @@
+//! [`ScramAddition`]: a user for the first start of a cluster, in the format of `kafka-storage.sh format --add-scram`.
+
+use std::str::FromStr;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::credential::{ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramCredential, ScramKeys};
+use crate::mechanism::{Mechanism, ScramHash};
+use crate::password::Password;
+use crate::saslprep::{PrepareError, check_text};
+
+/// A user to add, such as `SCRAM-SHA-512=[name=admin,password=secret]`.
+#[derive(Debug, Clone)]
+pub struct ScramAddition {
+    /// The hash function of the mechanism.
+    pub hash: ScramHash,
+    /// The name of the user.
+    pub name: String,
+    /// The origin of the password.
+    pub source: PasswordSource,
+    iterations: u32,
+    salt: Option<Vec<u8>>,
+}
+
+/// The origin of a new user's password.
+#[derive(Debug, Clone)]
+pub enum PasswordSource {
+    /// `password=`: the text has the password itself.
+    Text(Password),
+    /// `passwordfile=`: the first line of a file has the password.
+    File(String),
+    /// `passwordenv=`: an environment variable has the password.
+    Variable(String),
+    /// `saltedpassword=`: somebody else has hashed the password.
+    Salted(Password),
+}
+
+/// The reason why a user cannot be added.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum AdditionError {
+    /// The text doesn't have the format of `--add-scram`.
+    #[error("expected SCRAM-SHA-512=[name=NAME,passwordfile=FILE], or SCRAM-SHA-256")]
+    Format,
+    /// The text has a field with an unknown name, which may be a part of a password.
+    #[error(
+        "a field is none of name, password, passwordfile, passwordenv, iterations, salt and saltedpassword; a password with a comma \
+         needs passwordfile or passwordenv"
+    )]
+    Field,
+    /// The text has no name, or no password.
+    #[error("{0} is missing")]
+    Missing(&'static str),
+    /// The number of iterations is too small or too large.
+    #[error("iterations must be from {} to {}", ITERATIONS.start(), ITERATIONS.end())]
+    Iterations,
+    /// A value isn't encoded in base64.
+    #[error("{0} is not valid base64")]
+    Base64(&'static str),
+    /// The name cannot be used.
+    #[error("the name cannot be used: {0}")]
+    Name(PrepareError),
+    /// The password cannot be used.
+    #[error("the password cannot be used: {0}")]
+    Password(PrepareError),
+}
+
+impl FromStr for ScramAddition {
+    type Err = AdditionError;
+
+    fn from_str(text: &str) -> Result<ScramAddition, AdditionError> {
+        let (mechanism, fields) = text.trim().split_once('=').ok_or(AdditionError::Format)?;
+        let Some(Mechanism::Scram(hash)) = Mechanism::parse(mechanism) else { return Err(AdditionError::Format) };
+        let fields = fields.strip_prefix('[').and_then(|fields| fields.strip_suffix(']'));
+        let (mut name, mut source, mut salt, mut iterations) = (None, None, None, ITERATIONS_DEFAULT);
+        for field in fields.ok_or(AdditionError::Format)?.split(',') {
+            // The value may be a password, which no error shows.
+            let (key, value) = field.split_once('=').ok_or(AdditionError::Format)?;
+            let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value);
+            match key {
+                "name" => name = Some(value.to_owned()),
+                "password" => source = Some(PasswordSource::Text(Password::new(value))),
+                "passwordfile" => source = Some(PasswordSource::File(value.to_owned())),
+                "passwordenv" => source = Some(PasswordSource::Variable(value.to_owned())),
+                "saltedpassword" => source = Some(PasswordSource::Salted(Password::new(value))),
+                "salt" => salt = Some(STANDARD.decode(value).map_err(|_| AdditionError::Base64("salt"))?),
+                "iterations" => iterations = value.parse().map_err(|_| AdditionError::Iterations)?,
+                _ => return Err(AdditionError::Field),
+            }
+        }
+        let name = name.ok_or(AdditionError::Missing("name"))?;
+        check_text(&name).map_err(AdditionError::Name)?;
+        if !ITERATIONS.contains(&iterations) {
+            return Err(AdditionError::Iterations);
+        }
+        let source = source.ok_or(AdditionError::Missing("password"))?;
+        if matches!(source, PasswordSource::Salted(_)) && salt.is_none() {
+            return Err(AdditionError::Missing("salt"));
+        }
+        Ok(ScramAddition { hash, name, source, iterations, salt })
+    }
+}
+
+impl ScramAddition {
+    /// Returns the credential of the user. `password` is the text that [`ScramAddition::source`] names, and `random` has random bytes for
+    /// a salt.
+    pub fn credential(
+        &self,
+        password: &Password,
+        random: [u8; SALT_RANDOM_LEN],
+    ) -> Result<ScramCredential, AdditionError> {
+        let iterations = self.iterations;
+        if let (PasswordSource::Salted(salted), Some(salt)) = (&self.source, &self.salt) {
+            let salted = STANDARD.decode(salted.reveal()).map_err(|_| AdditionError::Base64("saltedpassword"))?;
+            let keys = ScramKeys::of_salted(self.hash, &salted);
+            return Ok(ScramCredential { salt: salt.as_slice().into(), iterations, keys });
+        }
+        check_text(password.reveal()).map_err(AdditionError::Password)?;
+        Ok(match &self.salt {
+            Some(salt) => ScramCredential {
+                salt: salt.as_slice().into(),
+                iterations,
+                keys: ScramKeys::of_password(self.hash, password, salt, iterations),
+            },
+            None => ScramCredential::new(self.hash, password, iterations, random),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error(text: &str) -> AdditionError {
+        text.parse::<ScramAddition>().expect_err(text)
+    }
+
+    #[test]
+    fn users_are_added_as_by_kafkas_tool() {
+        let added: ScramAddition = "SCRAM-SHA-256=[name=alice,password=\"a=b\",iterations=8192]".parse().unwrap();
+        assert_eq!((added.hash, &*added.name), (ScramHash::Sha256, "alice"));
+        assert!(matches!(&added.source, PasswordSource::Text(password) if password.reveal() == "a=b"));
+        let credential = added.credential(&Password::new("a=b"), [7; SALT_RANDOM_LEN]).unwrap();
+        assert_eq!(credential.iterations, 8192);
+        assert!(!format!("{added:?}{credential:?}").contains("a=b"));
+        let salted = STANDARD.encode(super::super::credential::salted_password(
+            ScramHash::Sha512,
+            &Password::new("pencil"),
+            b"salt",
+            4096,
+        ));
+        let text = format!("SCRAM-SHA-512=[name=bob,salt={},saltedpassword={salted}]", STANDARD.encode("salt"));
+        let hashed = text.parse::<ScramAddition>().unwrap().credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
+        assert_eq!(
+            hashed.unwrap().keys,
+            ScramKeys::of_password(ScramHash::Sha512, &Password::new("pencil"), b"salt", 4096)
+        );
+    }
+
+    #[test]
+    fn mistakes_are_named_without_the_password() {
+        assert_eq!(error("alice:secret"), AdditionError::Format);
+        assert_eq!(error("PLAIN=[name=a,password=b]"), AdditionError::Format);
+        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,c]"), AdditionError::Format);
+        assert_eq!(error("SCRAM-SHA-512=[name=a,user=b]"), AdditionError::Field);
+        let comma = error("SCRAM-SHA-512=[name=alice,password=my,secret=word]");
+        assert!(!comma.to_string().contains("secret") && !format!("{comma:?}").contains("secret"), "{comma}");
+        assert_eq!(error("SCRAM-SHA-512=[password=b]"), AdditionError::Missing("name"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a]"), AdditionError::Missing("password"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a,saltedpassword=AA==]"), AdditionError::Missing("salt"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,iterations=4095]"), AdditionError::Iterations);
+        assert_eq!(error("SCRAM-SHA-512=[name=,password=b]"), AdditionError::Name(PrepareError::Empty));
+        let empty = "SCRAM-SHA-512=[name=a,password=]".parse::<ScramAddition>().unwrap();
+        let refused = empty.credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
+        assert_eq!(refused, Err(AdditionError::Password(PrepareError::Empty)));
+    }
+}
