@@ -41,6 +41,7 @@ impl FromIterator<Arc<Acl>> for Rules {
     fn from_iter<I: IntoIterator<Item = Arc<Acl>>>(acls: I) -> Rules {
         let all = SortedRules::new(acls.into_iter().map(Rule::new).collect());
         let mut by_principal: HashMap<Arc<str>, SortedRules> = HashMap::new();
+        // Taken in sorted order, so the list of each principal is sorted too.
         for rule in &all.0 {
             by_principal.entry(Arc::clone(&rule.acl.principal)).or_default().0.push(rule.clone());
         }
@@ -59,6 +60,7 @@ impl Rules {
             }
             match rule.acl.permission {
                 Permission::Deny => return Some(&rule.acl),
+                // The search goes on, because a denial wins however unspecific it is.
                 Permission::Allow => allowing = allowing.or(Some(&*rule.acl)),
             }
         }
@@ -111,6 +113,7 @@ impl SortedRules {
     /// Returns the rules that are about `resource`, the most specific ones first.
     fn matching<'r>(&'r self, resource: Resource<'_>) -> impl Iterator<Item = &'r Rule> {
         let for_every_name = match resource.name {
+            // `named(resource)` has these already.
             EVERY_NAME => &[],
             _ => self.named(Resource { kind: resource.kind, name: EVERY_NAME }),
         };
@@ -170,6 +173,7 @@ impl<'r> Iterator for Prefixes<'r, '_> {
 
 impl Rule {
     fn new(acl: Arc<Acl>) -> Rule {
+        // As in Kafka, only an allowed operation implies another: to deny Read does not deny Describe.
         let implied = match (acl.permission, acl.operation) {
             (_, Operation::All) => i32::MAX,
             (Permission::Allow, Operation::Read | Operation::Write | Operation::Delete | Operation::Alter) => {

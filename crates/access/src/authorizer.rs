@@ -57,11 +57,13 @@ impl Authorizer {
 
     /// Decides whether the client may use `operation` on `resource`.
     pub fn decide(&self, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> Decision<'_> {
+        // First: as in Kafka, not even a denying ACL binds a super user.
         if self.settings.super_users.contains(client.principal) {
             return Decision::SuperUser;
         }
         match self.rules.decide(client, operation, resource) {
             Some(rule) => Decision::Rule(rule),
+            // An ACL for any principal on the resource ends the default for all.
             None if self.settings.allows_everyone_without_acl && !self.rules.has_any_for(resource) => Decision::NoAcl,
             None => Decision::NotAllowed,
         }

@@ -61,9 +61,11 @@ impl BlockingPool {
     ) -> impl Future<Output = Result<T, Unfinished>> + 'static {
         let shared = Arc::clone(&self.0);
         async move {
+            // The semaphore is fair, so work starts in the order of arrival.
             let place = Arc::clone(&shared.places).acquire_owned().await.map_err(|_| Unfinished)?;
             let (sender, result) = oneshot::channel();
             let task = move || {
+                // The receiver is dropped with its connection, and then nobody needs the work.
                 if !sender.is_closed() {
                     let result = work();
                     // The place is free before the result arrives, so that the caller's next call finds it free.
@@ -73,6 +75,7 @@ impl BlockingPool {
                 }
             };
             shared.pool.try_run(Box::new(task)).map_err(|_| Unfinished)?;
+            // A panic of the work drops the sender.
             result.await.map_err(|_| Unfinished)
         }
     }

@@ -40,8 +40,7 @@ use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{CloseReason, Config, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
 
-/// The number of times in a row that a connection reads from its socket, and has the received requests handled, before the other
-/// tasks of its event loop run.
+/// The number of turns that a connection takes before the other tasks of its event loop run.
 const TURNS_IN_A_ROW_MAX: u32 = 8;
 /// The time for which a connection stays open after the response that refuses its client.
 const LINGER: Duration = Duration::from_millis(100);
@@ -60,11 +59,13 @@ pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>,
         };
         connection.run().await
     });
+    // The monitor is checked around all of `serving`, so a deadline ends the connection at whichever await it is.
     let end = registration.run(serving).await;
     registration.log(peer, &end);
     if let Some(reason) = registration.handshake_failure(&end) {
         service.handshake_failed(peer, listener, &reason);
     }
+    // Last, so that the connection counts towards `max.connections` while it is served.
     drop(permit);
 }
 
@@ -132,6 +133,7 @@ impl Registration {
         let stream = PlainStream::new(stream)?;
         let Some(listener) = tls else { return Ok((Socket::new(Stream::Plain(stream)), Ok(None))) };
         self.start_phase(Phase::Handshake);
+        // Taken once: the handshake and the principal come from one configuration, even if it is replaced meanwhile.
         let server = listener.current();
         let config = Arc::clone(&server.config);
         let stream = TlsStream::new(stream, config, Rc::clone(&self.context.tls_buffers)).map_err(TlsError::from)?;
@@ -150,6 +152,7 @@ impl Registration {
         self.context.stats.connections_opened.add(1);
         poll_fn(|cx| {
             self.monitor.set_waker(cx);
+            // Before `serving`, so that a connection that must close handles no further request.
             match self.monitor.close_cause() {
                 Some(cause) => Poll::Ready(cause.into()),
                 None => serving.as_mut().poll(cx),
@@ -200,12 +203,11 @@ impl Registration {
         }
     }
 
-    /// Sets the connection's phase, such as idle or sending, and restarts its deadline, because the connection has made progress.
     fn start_phase(&self, phase: Phase) {
         self.context.registry.start_phase(&self.monitor, phase);
     }
 
-    /// Sets the connection's phase, such as idle or sending. The deadline goes on if the phase is the same as before.
+    /// Sets the phase, but restarts the deadline only if the phase changes: waiting is no progress.
     fn stay_in_phase(&self, phase: Phase) {
         if self.monitor.phase() != phase {
             self.start_phase(phase);
@@ -216,6 +218,7 @@ impl Registration {
     /// for them, its number of bytes changes. Dropping the charge releases them.
     fn charge_responses(&self, unsent: &mut Option<Charge>, received: &ReceiveBuffer, bytes: usize) {
         let throughput = &self.monitor.throughput;
+        // The start of the measurement stays, or a peer that takes a few bytes at a time would never be judged.
         if let Some(charge) = unsent {
             charge.change_to(bytes);
             throughput.set_held(throughput.held().with_responses(bytes));
@@ -266,6 +269,7 @@ impl<'r, S: Service> Connection<'r, S> {
             context.registry.distrust(&registration.monitor);
         }
         let Config { max_frame_bytes, login_frame_bytes, .. } = *context.config;
+        // A client that has not logged in must not be able to hold much of the memory budget.
         let max_frame_bytes = if is_trusted { max_frame_bytes } else { max_frame_bytes.min(login_frame_bytes) };
         Connection {
             registration,
@@ -291,12 +295,13 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    /// Takes one turn of the connection: reads and handles requests, sends the responses, and waits for a parked request if there
-    /// is one.
+    /// Takes one turn, and waits for the response to a parked request if there is one.
     async fn take_turn(&mut self) -> Result<(), End> {
+        // The service does not report the end of a login, so each turn asks until the client is trusted.
         if !self.is_trusted {
             self.check_trust();
         }
+        // Frames that a parked request or a full outbox left behind come first: no event of the socket announces them.
         let is_ready = self.received.is_turn_ready();
         let result = if is_ready { self.handle_frames(&[]) } else { poll_fn(|cx| self.poll_turn(cx)).await };
         // The responses to the valid frames before an invalid one leave before the connection ends.
@@ -305,10 +310,12 @@ impl<'r, S: Service> Connection<'r, S> {
             TurnResult::Done => self.yield_sometimes().await,
             TurnResult::Close(reason) => return Err(End::Refused(reason)),
             TurnResult::Parked(response) => {
+                // No frame is handled meanwhile, which keeps the responses in the order of their requests.
                 self.wait_for_response(response).await?;
                 self.flush().await?;
             }
         }
+        // After the flush: the response tells the client how long it is throttled, and the pause follows (KIP-219).
         let pause = std::mem::take(&mut self.pause);
         if !pause.is_zero() {
             // Boxed, because the timer would take memory in each idle connection.
@@ -327,6 +334,7 @@ impl<'r, S: Service> Connection<'r, S> {
             }
             match timer.as_mut().poll(cx) {
                 Poll::Ready(()) => Poll::Ready(Ok(())),
+                // A connection that is reset is given up before the end of its pause.
                 Poll::Pending => self.socket.poll_gone(cx).map(|()| Err(closed_by_peer())),
             }
         })
@@ -349,10 +357,12 @@ impl<'r, S: Service> Connection<'r, S> {
             return Poll::Ready(Err(CloseReason::from("the broker is shutting down").into()));
         }
         let buffers = Rc::clone(&self.registration.context.buffers);
+        // All connections of the loop share this buffer: bytes to keep are copied before this function returns.
         let mut read_buffer = buffers.read_buffer();
         for _ in 0..TURNS_IN_A_ROW_MAX {
             let len = ready!(self.poll_receive(cx, &mut read_buffer))?;
             let fresh = &read_buffer[..len];
+            // The partial frame is completed first, because `Frames` needs each frame in one piece.
             let taken = self.received.complete_frame(fresh)?;
             let fresh = &fresh[taken..];
             if self.has_frame(fresh) {
@@ -360,6 +370,7 @@ impl<'r, S: Service> Connection<'r, S> {
             }
             self.received.append(fresh);
         }
+        // A large frame that keeps arriving would otherwise hold the event loop until it is complete.
         yield_to_others(cx)
     }
 
@@ -367,14 +378,17 @@ impl<'r, S: Service> Connection<'r, S> {
     /// Returns the number of bytes in `read_buffer`.
     fn poll_receive(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, End>> {
         if self.received.poll_grow(cx).is_pending() {
+            // The broker is short of memory, which is no fault of the peer: no deadline runs.
             self.registration.stay_in_phase(Phase::Waiting);
             return Poll::Pending;
         }
         let is_short = self.registration.context.buffers.budget.is_short();
+        // Bytes that were read are charged without waiting, so in a shortage each read takes only a few.
         let limit = if is_short { NO_WAIT_BYTES_MAX } else { read_buffer.len() };
         let unfilled = self.received.unfilled();
         let room = unfilled.len();
         let Poll::Ready(received) = self.socket.poll_recv(cx, unfilled, &mut read_buffer[..limit]) else {
+            // The task waits for the socket now, so the other tasks get to run.
             self.turns_in_a_row = 0;
             if self.received.is_empty() {
                 self.registration.stay_in_phase(Phase::Idle);
@@ -394,6 +408,7 @@ impl<'r, S: Service> Connection<'r, S> {
         self.registration.start_phase(Phase::Idle);
         self.registration.monitor.throughput.add(n);
         self.registration.context.stats.bytes_in.add(n as u64);
+        // The read fills `unfilled` first, so only the bytes beyond `room` are in `read_buffer`.
         self.received.advance(n.min(room));
         Poll::Ready(Ok(n.saturating_sub(room)))
     }
@@ -416,15 +431,18 @@ impl<'r, S: Service> Connection<'r, S> {
         let left = frames.finish();
         context.stats.turns.add(1);
         context.stats.frames.add(left.taken);
+        // In the order of arrival: the rest of the kept bytes, then the rest of this read.
         self.received.keep_last(left.first);
         self.received.append(&fresh[fresh.len() - left.second..]);
         match (result, left.bad_size) {
             (TurnResult::Done, Some(bad)) => Err(bad.into()),
             (TurnResult::Done, None) => {
+                // A service that left frames without a reason would be called for them again and again.
                 let is_done = is_outbox_full.get() || !self.received.is_turn_ready();
                 assert!(is_done, "a service takes all frames before it returns `Done`");
                 Ok(TurnResult::Done)
             }
+            // An invalid size behind a parked request stays in the buffer, and ends a later turn.
             (result, _) => Ok(result),
         }
     }
@@ -436,7 +454,9 @@ impl<'r, S: Service> Connection<'r, S> {
         let response = poll_fn(|cx| match response.as_mut().poll(cx) {
             Poll::Ready(response) => Poll::Ready(Some(response)),
             Poll::Pending => {
+                // A fetch may wait long. A reset of the connection drops it at once, with its waiters.
                 let gone = self.socket.poll_gone(cx).map(|()| None);
+                // From now on a close of the peer goes unnoticed, so a deadline has to end the wait.
                 if self.socket.has_peer_finished_sending() {
                     self.registration.stay_in_phase(Phase::WaitingForFinishedPeer);
                 }
@@ -480,12 +500,14 @@ impl<'r, S: Service> Connection<'r, S> {
 
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), End>> {
         let Some(outbox) = &mut self.outbox else { return Poll::Ready(Ok(())) };
+        // Nothing is sent: the size of a response counts a body that could not be read.
         if let Some(reason) = outbox.take_failure() {
             return Poll::Ready(Err(reason.into()));
         }
         let registration = self.registration;
         loop {
             ready!(poll_cold_read(&mut self.cold_read, outbox, registration, cx))?;
+            // An encrypted stream may still hold bytes that the outbox counts as sent.
             if outbox.is_empty() && self.socket.is_flushed() {
                 break;
             }
@@ -498,10 +520,12 @@ impl<'r, S: Service> Connection<'r, S> {
             if sent.is_pending() {
                 outbox.recheck_page_cache();
                 registration.stay_in_phase(Phase::Sending);
+                // Charged only now: most responses leave at once and never touch the shared budget.
                 let held = outbox.encoded_len() + self.socket.unsent_len();
                 registration.charge_responses(&mut self.unsent, &self.received, held);
             }
             ready!(sent)?;
+            // A file range is left only if sending stopped because its bytes are not in the page cache.
             let Some(window) = outbox.window() else { continue };
             let missing = u64::from(outbox.missing());
             stats.bytes_cold.add(missing);
@@ -509,6 +533,7 @@ impl<'r, S: Service> Connection<'r, S> {
             self.cold_read = Some(cold_reads.read(window));
         }
         self.unsent = None;
+        // An idle connection owns no outbox. The pause is taken first, because giving the outbox back clears it.
         if let Some(mut outbox) = self.outbox.take() {
             self.pause = self.pause.max(outbox.take_pause());
             self.registration.context.buffers.give_outbox(outbox);

@@ -36,6 +36,7 @@ impl<'a> Frames<'a> {
     /// Returns the request frame that [`Frames::next`] would return, without taking it. The next call of
     /// [`Service::turn`](crate::Service::turn) gets each frame again that was not taken.
     pub fn peek(&mut self) -> Option<&'a [u8]> {
+        // Back-pressure: a client that sends requests and reads no responses must not fill the memory.
         if self.is_outbox_full.get() {
             return None;
         }
@@ -43,6 +44,7 @@ impl<'a> Frames<'a> {
         match split(from, self.max_frame_bytes) {
             Ok(len) => len.map(|len| &from[PREFIX_LEN..len]),
             Err(bad) => {
+                // Kept for the end of the turn, so that the frames before it still get their responses.
                 self.bad_size = Some(bad);
                 None
             }

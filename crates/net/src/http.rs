@@ -110,6 +110,7 @@ impl HttpServer {
 
 impl Drop for HttpServer {
     fn drop(&mut self) {
+        // Dropping the sender ends the thread, so it must come before the join.
         drop(self.stop.take());
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
             tracing::error!("the thread of the HTTP server has panicked");
@@ -136,6 +137,7 @@ impl OpenConnection {
     fn is_slow(&self) -> bool {
         match *self.step.lock().unwrap_or_else(PoisonError::into_inner) {
             Step::ReceiveRequest(since) => since.elapsed() >= SLOW_REQUEST_AFTER,
+            // The time is the server's, not the peer's.
             Step::MakeResponse => false,
             Step::SendResponse(since) => since.elapsed() >= SLOW_RESPONSE_AFTER,
         }
@@ -195,6 +197,7 @@ async fn serve(mut stream: TcpStream, handler: &Handler, large: &Semaphore, step
         Request::TooLong => (HttpResponse::text(431, "the head of the request is too long\n"), true),
         Request::Invalid => (HttpResponse::text(400, "not an HTTP/1.1 request\n"), true),
     };
+    // Held until the response is sent, because the body stays in memory that long.
     let permit = (response.body.len() > LARGE_BODY_BYTES).then(|| large.try_acquire());
     if matches!(permit, Some(Err(_))) {
         response = HttpResponse::text(503, "too many large responses are being sent; try again\n");

@@ -47,6 +47,7 @@ pub fn is_listening(addr: SocketAddr, deadline: Duration) -> io::Result<()> {
 
 fn open(addr: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(addr), Type::STREAM, Some(Protocol::TCP))?;
+    // Otherwise connections of the last process in TIME_WAIT would block the port.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     socket.bind(&addr.into())?;
@@ -100,6 +101,7 @@ impl PreparedListener {
         let Listener { socket: listener, tls } = listener;
         listener.set_nonblocking(true)?;
         let socket = SockRef::from(&listener);
+        // The responses of a turn leave in one send, so Nagle's algorithm could only delay them.
         socket.set_tcp_nodelay(true)?;
         socket.set_keepalive(true)?;
         let congestion = Congestion::prepare(&listener);
@@ -188,13 +190,16 @@ impl Acceptor {
         let mut ready = listener.readable().await?;
         match ready.try_io(|listener| accept_one(listener.get_ref())) {
             Ok(Ok((stream, peer))) => {
+                // Asked for each connection, because the limits can change at run time.
                 let limits = (self.rules.limits)();
                 self.admit(stream, peer, &limits);
                 let pause = self.connections.pause_after(self.index, &limits, Instant::now());
+                // Further connections wait in the backlog of the kernel meanwhile; the rate refuses none.
                 if !pause.is_zero() {
                     tokio::time::sleep(pause).await;
                 }
             }
+            // These concern one attempt and not the listener, so they cause no pause.
             Ok(Err(e)) if matches!(e.kind(), ErrorKind::ConnectionAborted | ErrorKind::Interrupted) => {}
             Ok(Err(e)) => return Err(e),
             Err(_would_block) => {}
@@ -216,6 +221,7 @@ impl Acceptor {
             // A client that is refused at once would try again at once.
             tokio::task::spawn_local(async move {
                 tokio::time::sleep(delay).await;
+                // The permit is held until here, so the limits on open connections bound these tasks too.
                 drop((stream, permit));
             });
             return;

@@ -76,6 +76,7 @@ impl Inbox {
     pub fn close(&self) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         queue.is_closed = true;
+        // Dropped outside the lock: closing a connection or dropping a waker runs foreign code.
         let left = (std::mem::take(&mut queue.messages), queue.reader.take());
         drop(queue);
         drop(left);
@@ -87,6 +88,8 @@ impl Inbox {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if queue.is_closed {
             drop(queue);
+            // The message is dropped, which closes a new connection and tells the sender of a ping that the loop has
+            // ended.
             add(&mut Messages::default());
             return;
         }
@@ -95,6 +98,7 @@ impl Inbox {
             return;
         }
         queue.is_loop_woken = true;
+        // The loop is woken outside the lock, so that it does not run into it at once.
         let reader = queue.reader.clone();
         drop(queue);
         if let Some(reader) = reader {
@@ -107,6 +111,7 @@ impl Inbox {
     pub fn poll_take(&self, cx: &Context<'_>, messages: &mut Messages) -> Poll<()> {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !queue.is_loop_woken {
+            // Stored under the lock under which `post` sets the flag, so no message slips in between.
             if !queue.reader.as_ref().is_some_and(|reader| reader.will_wake(cx.waker())) {
                 queue.reader = Some(cx.waker().clone());
             }

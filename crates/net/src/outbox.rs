@@ -81,12 +81,14 @@ impl Outbox {
         encode: impl FnOnce(&mut Vec<u8>, &mut Vec<Cut>),
         files: impl IntoIterator<Item = FileSlice>,
     ) {
+        // The index belongs to the previous response, which a later pause must not change.
         self.throttle_time_at = None;
         encode(&mut self.encoded, &mut self.new_cuts);
         self.pair(files);
         if !self.new_bodies.is_empty() {
             self.insert_new_bodies();
         }
+        // Checked after the push: a response is never refused, the next request waits instead.
         let is_over_limits = self.encoded.len() - self.sent > ENCODED_BYTES_MAX || self.bodies.len() > BODIES_MAX;
         self.is_full.set(is_over_limits || !self.pause.is_zero());
     }
@@ -117,6 +119,7 @@ impl Outbox {
         }
         let added = pause.saturating_sub(self.pause);
         self.pause = self.pause.max(pause);
+        // The response is encoded already, so its field is patched in place.
         if let Some(at) = self.throttle_time_at {
             let ms = i32::try_from(self.pause.as_micros().div_ceil(1000)).unwrap_or(i32::MAX);
             self.encoded[at..at + 4].copy_from_slice(&ms.to_be_bytes());
@@ -186,6 +189,7 @@ impl Outbox {
         self.has_sent_cached = true;
         if slice.len == 0 {
             self.bodies.pop_front();
+            // What is known about the page cache holds for one range only.
             self.cached = 0;
         }
     }
@@ -240,6 +244,7 @@ impl Outbox {
     /// Removes all responses, so that another connection can use the outbox. Keeps a bounded amount of memory.
     pub(crate) fn clear(&mut self) {
         self.encoded.clear();
+        // One huge response must not leave its memory with the event loop for good.
         self.encoded.shrink_to(KEPT_BYTES_MAX);
         self.bodies.clear();
         self.cached = 0;
@@ -283,12 +288,15 @@ impl Outbox {
                 continue;
             }
             let target = to_end - body.len()..to_end;
+            // This read never waits for the disk, because it runs on the event loop.
             match body.slice.file.read_cached_at(&mut self.encoded[target.clone()], body.slice.position) {
                 Ok(true) => to_end = target.start,
+                // Sent as a file range after all, when another thread has read it. Its room stays unused.
                 Ok(false) => (body.at, body.is_cold) = (to_end, true),
                 Err(e) => self.failure = Some(format!("the body of a response could not be read: {e}").into()),
             }
         }
+        // The room of all cold ranges has gathered at the front, between the bytes that stayed and those that moved.
         self.remove_unused_room(from_end, to_end);
         self.bodies.extend(self.new_bodies.drain(..).filter(|body| !body.is_copied()));
     }

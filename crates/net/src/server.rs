@@ -36,11 +36,13 @@ impl Server {
         let budget = Arc::new(Budget::new(config.budget_bytes));
         let cold_reads = Arc::new(ColdReads::new()?);
         let config = Arc::new(config);
+        // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
         let mut server = Server { loops: Vec::new(), local_addrs };
         for index in 0..config.loops {
             let (config, budget, cold_reads) = (Arc::clone(&config), Arc::clone(&budget), Arc::clone(&cold_reads));
             server.loops.push(event_loop::spawn(index, config, budget, cold_reads, Arc::clone(&service))?);
         }
+        // Accepting starts last, when every loop can take connections.
         let placement = Placement::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
         let start_accepting = Box::new(move || accept_on(listeners, placement, AdmissionRules::of(service)));
         server.loops[0].inbox.post(|messages| messages.start_accepting = Some(start_accepting));
@@ -74,6 +76,7 @@ impl Server {
     }
 
     fn end(&mut self, shutdown: Shutdown) {
+        // All loops are told before any is joined, so that they drain at the same time.
         for one in &self.loops {
             one.inbox.post(|messages| messages.shutdown = Some(shutdown));
         }

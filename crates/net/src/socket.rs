@@ -99,6 +99,7 @@ impl Socket {
                 Ok(received) => {
                     self.is_drained = received.is_drained;
                     self.may_have_unread &= !self.is_drained;
+                    // Not at the end of the stream: no further event would come.
                     if self.is_drained && received.len > 0 {
                         self.stream.clear_readable();
                     }
@@ -159,6 +160,7 @@ impl Socket {
                     Err(e) => return Poll::Ready(Err(e)),
                 }
             }
+            // The next `poll_writable` then waits for an event, and registers the waker.
             self.stream.clear_writable();
         }
     }

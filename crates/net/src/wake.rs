@@ -31,6 +31,7 @@ impl Wake {
     /// Wakes the task, from any thread, through the inbox of its event loop if that runs on another thread.
     pub fn wake(self) {
         match self.inbox {
+            // A direct wake-up from another thread may cost an eventfd write each; the inbox needs one for a batch.
             Some(inbox) if !inbox.is_current() => inbox.post(|messages| messages.wakes.push(self.waker)),
             _ => self.waker.wake(),
         }

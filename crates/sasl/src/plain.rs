@@ -53,10 +53,12 @@ impl PlainUsers {
         }
         let user = || name.to_owned();
         let known = self.0.get(name);
+        // Hashed and compared for an unknown user too, so that the time does not tell who exists.
         let is_equal = verify_slices_are_equal(&hash(password), known.unwrap_or(&[0; 32])).is_ok();
         if known.is_none() || !is_equal {
             return Err(Failure::Credentials { user: user() });
         }
+        // After the password, so that only its owner gets this error.
         match acts_as.is_empty() || acts_as == name {
             true => Ok(user()),
             false => Err(Failure::OtherIdentity { user: user() }),

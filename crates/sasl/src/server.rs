@@ -110,6 +110,7 @@ impl Server {
     }
 
     fn step(&mut self, message: &[u8], verifier: &Verifier<'_>) -> Result<ServerStep, Failure> {
+        // The state is `Ended` unless a step sets another, so no error leaves a second attempt.
         match (std::mem::replace(&mut self.state, State::Ended), self.mechanism) {
             (State::First(_), Mechanism::Plain) => {
                 let user = verifier.plain.check(message)?;
@@ -148,6 +149,7 @@ impl Server {
             Ok(accepted) => Err(Failure::OtherIdentity { user: accepted.user }),
             Err(error) => {
                 self.claimed = verifier.tokens.and_then(|rules| rules.claimed_user(token));
+                // The failure comes only after the client has acknowledged the refusal (RFC 7628, section 3.2.3).
                 self.state = State::RefusedToken(error.clone());
                 Ok(ServerStep::Refuse(INVALID_TOKEN.as_bytes().to_vec(), error))
             }

@@ -129,6 +129,7 @@ impl Authority {
             let text = new_authority(now_ms)?;
             disk.write_private(&file, text.reveal().as_bytes()).map_err(io(&file))?;
         }
+        // Key and certificate lie in one file, so a crash cannot leave one without the other.
         let bytes = disk.read(&file).map_err(io(&file))?;
         let (certificate, key) = read_identity(&bytes).map_err(|error| AuthorityError::Damaged { file, error })?;
         if certificate.not_after_ms <= now_ms {
@@ -136,6 +137,7 @@ impl Authority {
         }
         let public = pem::write("CERTIFICATE", &certificate.der);
         let public_file = dir.join(CA);
+        // The public copy follows from that file, and is written again if a crash or an operator has lost it.
         if disk.read(&public_file).ok().as_deref() != Some(public.as_bytes()) {
             disk.write_atomic(&public_file, public.as_bytes()).map_err(io(&public_file))?;
         }
@@ -219,6 +221,7 @@ impl Authority {
             return Err(AuthorityError::Name { name: name.to_owned(), reason });
         }
         let mut params = params(name, &[])?;
+        // Without `ServerAuth`, a client can neither pose as a broker nor ask for the certificate of a node.
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         self.sign_new_key(name, params, valid_days, now_ms)
     }
@@ -252,6 +255,7 @@ impl Authority {
         mut params: CertificateParams,
         key: &impl PublicKeyData,
     ) -> Result<Certificate, AuthorityError> {
+        // No certificate outlives its authority.
         params.not_after = params.not_after.min(date(self.certificate.not_after_ms));
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.use_authority_key_identifier_extension = true;
@@ -303,6 +307,7 @@ fn new_authority(now_ms: i64) -> Result<Secret, AuthorityError> {
 fn authority_params(subject: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = common_name(subject.strip_prefix("CN=").unwrap_or(subject));
+    // A path length of 0: no certificate below this one may be an authority.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     params

@@ -126,6 +126,7 @@ impl Listener {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         let files = match StoreFiles::read(&replacing.settings, &self.disk) {
             Ok(files) => files,
+            // A hash of zeros records that the files could not be read, which has been reported.
             Err(_) if replacing.hash == [0; 32] => return None,
             Err(error) => {
                 replacing.hash = [0; 32];
@@ -135,6 +136,7 @@ impl Listener {
         if files.hash() == replacing.hash {
             return None;
         }
+        // Before the attempt, so that files that are refused are not tried and reported again.
         replacing.hash = files.hash();
         let settings = replacing.settings.clone();
         Some(self.replace_with(&mut replacing, settings, &files, now_ms))
@@ -164,6 +166,7 @@ impl Listener {
         files: &StoreFiles,
         now_ms: i64,
     ) -> Result<Vec<Warning>, ReplaceError> {
+        // All checks come before the first store, so a refusal leaves the old configuration whole.
         let Prepared { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
         self.client.store(own_client(&settings, files, true).ok());
         *replacing = Replacing { settings, hash: replacing.hash, tester };
@@ -207,6 +210,7 @@ fn check_names(old: &[Certificate], new: &[Certificate], settings: &Settings) ->
         if !settings.allow_dn_changes && canonical(&old.subject) != canonical(&new.subject) {
             return Err(ReplaceError::Subject { old: old.subject.clone(), new: new.subject.clone() });
         }
+        // Added names harm no client; only lost ones do.
         let missing: Vec<String> = old.names.difference(&new.names).map(ToString::to_string).collect();
         if !settings.allow_san_changes && !missing.is_empty() {
             return Err(ReplaceError::Names { missing: missing.join(", ") });

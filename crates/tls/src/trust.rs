@@ -96,6 +96,7 @@ impl Trust {
     ) -> Result<Certificate, Error> {
         let peer = Certificate::parse(der).map_err(|_| CertificateError::BadEncoding)?;
         let now_ms = i64::try_from(now.as_secs()).unwrap_or(i64::MAX).saturating_mul(1000);
+        // An entry of the truststore needs no chain, but its dates and its purpose still count.
         let verified = if self.entries().any(|entry| entry.der == *der) {
             peer.check_use(purpose, now_ms).map_err(Error::from)
         } else if peer.version < 3 || peer.is_authority {
@@ -109,6 +110,7 @@ impl Trust {
         };
         match verified {
             Ok(()) => Ok(peer),
+            // Refused either way. "Unknown issuer" would mislead an operator who sees the issuer in the truststore.
             Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) if self.is_signed_by_pinned(&peer) => {
                 Err(PeerError::IssuerIsNoAuthority { subject: peer.subject, issuer: peer.issuer }.into())
             }

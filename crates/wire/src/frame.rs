@@ -77,6 +77,7 @@ fn encode_request_frame(out: &mut Vec<u8>, header: &RequestHeader<'_>, encode_bo
 /// Appends a frame to `out`: its 4-byte size, and what `encode` writes. The size is written last, because it includes the record
 /// data that the sender inserts later.
 fn encode_frame(out: &mut Vec<u8>, cuts: &mut Vec<Cut>, encode: impl FnOnce(&mut Writer<'_>)) -> Encoded {
+    // `out` and `cuts` may hold earlier responses of the turn.
     let (start, first_cut) = (out.len(), cuts.len());
     out.extend_from_slice(&[0; 4]);
     let mut writer = Writer::new(out, cuts);

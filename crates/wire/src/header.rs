@@ -60,6 +60,7 @@ pub fn decode_response_header(frame: &[u8], key: ApiKey, version: i16) -> Result
     let correlation_id = r.field("ResponseHeader.correlation_id", 0)?;
     r.set_flexible(is_response_header_flexible(key, version));
     r.skip_tags().map_err(|error| error.in_field("ResponseHeader"))?;
+    // Set again: the body of ApiVersions may be flexible although its header never is.
     r.set_flexible(key.is_flexible(version));
     Ok((correlation_id, r))
 }

@@ -116,6 +116,7 @@ impl<'a> Reader<'a> {
             }
         }
         match self.take_array()? {
+            // Four bytes have given 28 bits, so the fifth may have only four.
             [byte] if byte < 0x10 => Ok(value | u32::from(byte) << 28),
             _ => Err(self.error(Reason::LongVarint)),
         }
@@ -164,6 +165,7 @@ impl<'a> Reader<'a> {
     /// The number exceeds that of the unread bytes, although each element has at least one byte.
     pub fn count(&mut self) -> Result<Option<usize>, DecodeError> {
         match self.len()? {
+            // A false count must not decide how long a caller loops or how much it allocates.
             Some(count) if count > self.remaining() => Err(self.error(Reason::FalseCount)),
             count => Ok(count),
         }
@@ -178,6 +180,7 @@ impl<'a> Reader<'a> {
 
     #[inline]
     fn compact_len(&mut self) -> Result<Option<usize>, DecodeError> {
+        // The compact encoding stores the length plus one, and 0 for null (KIP-482).
         Ok((self.unsigned_varint()? as usize).checked_sub(1))
     }
 
@@ -211,6 +214,7 @@ impl<'a> Reader<'a> {
         let len = self.unsigned_varint()? as usize;
         let at = self.at;
         self.take(len).map_err(|_| self.error(Reason::TagTruncated))?;
+        // The earlier bytes stay in the slice, so that errors have positions in the whole frame.
         Ok((tag, Reader { bytes: &self.bytes[..at + len], at, flexible: self.flexible }))
     }
 

@@ -159,8 +159,10 @@ impl<'a> Writer<'a> {
 
     /// Inserts the size of a tagged field before its value, because the size is known only at the end.
     pub(crate) fn end_tagged(&mut self, Tagged { start, cuts }: Tagged) {
+        // The rotation below would move the bytes away from the position of the cut.
         assert_eq!(cuts, self.cuts.len(), "a tagged field cannot hold a hole");
         let end = self.out.len();
+        // The width of the size is not known in advance, so it is appended and then rotated to the front.
         self.unsigned_varint((end - start) as u32);
         let prefix = self.out.len() - end;
         self.out[start..].rotate_right(prefix);

@@ -77,6 +77,7 @@ impl Connections {
     pub fn pause_after(&self, listener: usize, limits: &ConnectionLimits, now: Instant) -> Duration {
         let own = limits.at(listener);
         let common = limits.rate.filter(|_| !own.is_only_for_nodes);
+        // The usual case takes no lock.
         if common.or(own.rate).is_none() {
             return Duration::ZERO;
         }
@@ -93,6 +94,7 @@ impl Connections {
         limits: &ConnectionLimits,
     ) -> Result<ConnectionPermit, LimitReached> {
         let (mut counts, own) = (self.counts(), limits.at(listener));
+        // Clients that use up `max.connections` must not lock the other nodes out.
         if counts.total >= limits.max && !own.is_only_for_nodes {
             return Err(LimitReached::Total);
         }
@@ -104,6 +106,7 @@ impl Connections {
         if own.max.is_some_and(|max| here.open >= max) {
             return Err(LimitReached::Listener);
         }
+        // Nothing is counted before all limits are checked, so a refusal has nothing to undo.
         here.open += 1;
         counts.by_ip.insert(ip, from_ip + 1);
         counts.total += 1;
@@ -120,6 +123,7 @@ impl Pace {
     /// per second.
     fn pause_after(&mut self, rate: Option<u32>, now: Instant) -> Duration {
         let Some(rate) = rate else { return Duration::ZERO };
+        // A time in the past counts as now: a quiet hour earns no more than one burst.
         let fits_at = self.0.map_or(now, |fits_at| fits_at.max(now)) + BURST / rate.max(1);
         self.0 = Some(fits_at);
         fits_at.saturating_duration_since(now + BURST)
@@ -135,6 +139,7 @@ impl Drop for ConnectionPermit {
         }
         if let Some(from_ip) = counts.by_ip.get_mut(&self.ip) {
             *from_ip -= 1;
+            // Otherwise the map would grow with every address that ever connected.
             if *from_ip == 0 {
                 counts.by_ip.remove(&self.ip);
             }

@@ -47,6 +47,7 @@ impl ColdReads {
         let page_cache = Arc::clone(&self.page_cache);
         let reading = self.pool.run(move || {
             let result = read(&range);
+            // Some filesystems never report pages as cached. The probe learns that from the bytes just read.
             page_cache.record_read(range.file.is_cached(range.position, u64::from(range.len)));
             result
         });

@@ -13,10 +13,10 @@ use crate::Config;
 use crate::memory::budget::{Budget, MemoryUse};
 use crate::memory::slow_peers::{Throughput, TooSlow, too_slow};
 
-/// The least time between two checks of all connections (sweeps). The time is a quarter of the shortest deadline, and at most
+/// The least time between two sweeps. Otherwise the time is a quarter of the shortest deadline, and at most
 /// [`Config::sweep`].
 const PERIOD_MIN: Duration = Duration::from_millis(10);
-/// The largest number of warnings about connections that one event loop logs between two checks of all its connections.
+/// The largest number of warnings about connections that one event loop logs between two sweeps.
 const WARNINGS_PER_TICK: u32 = 5;
 
 /// The present activity of a connection, which decides its deadline.
@@ -41,9 +41,9 @@ pub(crate) enum Phase {
 /// The state of one connection by which the event loop decides whether to close it.
 pub(crate) struct Monitor {
     phase: Cell<Phase>,
-    /// The number of checks of all connections (sweeps) that had been made when the connection's present deadline started.
+    /// The number of sweeps that had been made when the connection's present deadline started.
     since: Cell<u32>,
-    /// The number of checks that had been made when the connection began, until the service trusts its client; `None` from then on.
+    /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None` from then on.
     untrusted_since: Cell<Option<u32>>,
     close_cause: Cell<Option<CloseCause>>,
     waker: RefCell<Option<Waker>>,
@@ -100,18 +100,17 @@ impl Monitor {
 
 /// The connections of one event loop, and their deadlines.
 pub(crate) struct Registry {
-    /// The number of checks of all connections (sweeps) so far, which serves as a coarse clock.
+    /// The number of sweeps so far, which serves as a coarse clock.
     tick: Cell<u32>,
     period: Duration,
     deadlines: Deadlines,
     monitors: RefCell<Vec<Weak<Monitor>>>,
-    /// The number of open connections.
     open: Cell<usize>,
     is_draining: Cell<bool>,
     emptied: Notify,
 }
 
-/// The deadlines of the [`Config`], each as a number of periods between two checks of all connections.
+/// The deadlines of the [`Config`], each as a number of periods between two sweeps.
 struct Deadlines {
     handshake: u32,
     idle: u32,
@@ -122,6 +121,7 @@ impl Registry {
     pub fn new(config: &Config) -> Registry {
         let shortest = config.idle.min(config.write_deadline).min(config.handshake);
         let period = (shortest / 4).min(config.sweep).max(PERIOD_MIN);
+        // Rounded up, and compared with `>`: a deadline that starts just before a sweep still lasts its whole time.
         let ticks =
             |deadline: Duration| (deadline.as_millis() / period.as_millis()).try_into().unwrap_or(u32::MAX - 1) + 1;
         Registry {
@@ -163,7 +163,7 @@ impl Registry {
         }
     }
 
-    /// Sets the phase of a connection, such as idle or sending, and restarts its deadline.
+    /// Sets the phase of a connection and restarts its deadline.
     pub fn start_phase(&self, monitor: &Monitor, phase: Phase) {
         monitor.phase.set(phase);
         monitor.since.set(self.tick.get());
@@ -174,7 +174,7 @@ impl Registry {
         monitor.untrusted_since.set(Some(self.tick.get()));
     }
 
-    /// Returns the number of checks of all connections (sweeps) so far, which serves as a coarse clock.
+    /// Returns the number of sweeps so far, which serves as a coarse clock.
     pub fn tick(&self) -> u32 {
         self.tick.get()
     }
@@ -188,9 +188,11 @@ impl Registry {
     /// `grace`.
     pub async fn drain(&self, grace: Duration) {
         self.is_draining.set(true);
+        // Idle connections wait for their sockets and would not see the flag.
         self.for_each(Monitor::wake);
         if tokio::time::timeout(grace, self.wait_empty()).await.is_err() {
             self.for_each(|monitor| monitor.close(CloseCause::Deadline("the broker has shut down")));
+            // `close` only wakes the tasks; they still have to run to their end.
             self.wait_empty().await;
         }
     }
@@ -199,6 +201,7 @@ impl Registry {
     /// are too slow.
     pub async fn sweep_forever(&self, budget: &Budget) {
         let mut ticks = tokio::time::interval(self.period);
+        // Deadlines count sweeps. A burst of missed ones after a stall would close peers that had no time to act.
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             let now = ticks.tick().await;
@@ -207,6 +210,7 @@ impl Registry {
                 .map(|purpose| budget.share(purpose).shortage(now));
             self.monitors.borrow_mut().retain(|monitor| monitor.strong_count() > 0);
             self.for_each(|monitor| {
+                // Every connection is sampled in each sweep, but a peer is judged only while the broker waits for it.
                 let bytes_per_second = monitor.throughput.sample(self.period).filter(|_| monitor.is_peer_awaited());
                 let too_slow = bytes_per_second.and_then(|speed| too_slow(monitor.throughput.held(), speed, shortages));
                 let cause = too_slow
@@ -223,6 +227,8 @@ impl Registry {
     fn passed_deadline(&self, monitor: &Monitor) -> Option<&'static str> {
         let age = self.tick.get().wrapping_sub(monitor.since.get());
         let untrusted = monitor.untrusted_since.get().map(|since| self.tick.get().wrapping_sub(since));
+        // In every phase and in spite of progress, or a client could stay without a login by sending a byte now and
+        // then.
         if untrusted.is_some_and(|age| age > self.deadlines.handshake) {
             return Some("the client took too long to log in");
         }
@@ -238,6 +244,7 @@ impl Registry {
     }
 
     async fn wait_empty(&self) {
+        // A notification may be left from an earlier moment without connections, so the count is checked again.
         while self.open.get() > 0 {
             self.emptied.notified().await;
         }
@@ -254,14 +261,14 @@ impl Registry {
 #[derive(Default)]
 pub(crate) struct WarningLimit {
     tick: Cell<u32>,
-    /// The number of warnings about connections since the event loop last checked all its connections, those that were not logged
+    /// The number of warnings about connections since the last sweep, those that were not logged
     /// included.
     logged: Cell<u32>,
 }
 
 impl WarningLimit {
-    /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of checks of all
-    /// connections so far; after each check, a few more warnings are allowed.
+    /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of sweeps so
+    /// far; after each, a few more warnings are allowed.
     pub fn allow(&self, tick: u32) -> bool {
         if self.tick.replace(tick) != tick {
             self.logged.set(0);

@@ -24,6 +24,7 @@ pub(crate) fn poll_send_outbox(
     cx: &mut Context<'_>,
     on_sent: impl Fn(usize),
 ) -> Poll<io::Result<()>> {
+    // No other task of the loop runs during this call, so the growth of its counter is what this connection sent.
     let start = stats.bytes_out.value();
     socket.poll_send(cx, |stream| {
         let before = stats.bytes_out.value();
@@ -43,19 +44,24 @@ fn send_segment(
     page_cache: &PageCacheProbe,
     stats: &LoopStats,
 ) -> io::Result<SendStep> {
+    // Asked even if encoded bytes come first, because the answer decides whether they wait for the body.
     let needs_disk = outbox.needs_disk_read(page_cache);
     match outbox.segment() {
+        // An encrypted stream may hold the rest of the last write.
         None => stream.flush().map(|()| SendStep::Done),
         Some(Segment::Bytes { bytes, is_before_file }) => {
             // The head of a response may share a packet with the body that follows, unless the body must wait for the disk.
             let sent = stream.send(bytes, is_before_file && !needs_disk)?;
+            // The socket may have taken only a part; the rest stays in the outbox.
             outbox.advance_bytes(sent.len);
             stats.bytes_out.add(sent.len as u64);
             Ok(next_step(&sent))
         }
+        // `sendfile` would block the event loop. The caller has the range read on another thread.
         Some(Segment::File(_)) if needs_disk => Ok(SendStep::Done),
         Some(Segment::File(slice)) => {
             let sent = stream.send_file(slice, outbox.cached_len())?;
+            // The size of the response has left already, so the connection can only be closed.
             if sent.len == 0 {
                 return Err(io::Error::new(
                     ErrorKind::UnexpectedEof,

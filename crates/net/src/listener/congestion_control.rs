@@ -33,6 +33,7 @@ impl Congestion {
     }
 
     fn with_default(listener: &TcpListener, system_default: String) -> Congestion {
+        // The listener is changed last: without a way back, remote peers would be left with Reno.
         let is_replaced = is_paced(&system_default)
             && can_be_restored(&system_default)
             && set_tcp_congestion(listener, UNPACED).is_ok();
@@ -71,6 +72,7 @@ fn is_paced(name: &str) -> bool {
 
 /// Returns whether the peer is on this machine, whichever of the machine's addresses it uses.
 fn is_local(stream: &TcpStream, peer: SocketAddr) -> bool {
+    // A listener on `::` sees IPv4 peers as IPv4-mapped addresses.
     let peer = peer.ip().to_canonical();
     peer.is_loopback() || stream.local_addr().is_ok_and(|own| own.ip().to_canonical() == peer)
 }

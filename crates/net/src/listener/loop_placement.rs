@@ -63,6 +63,7 @@ impl Placement {
         self.sample(Instant::now());
         let chosen = choose(self.loops.iter().map(|one| one.load));
         let chosen = &mut self.loops[chosen];
+        // Otherwise a burst of connections between two measurements would all go to one loop.
         chosen.load += LOAD_PER_NEW_CONNECTION;
         chosen.inbox.post(|messages| messages.connections.push(connection));
     }

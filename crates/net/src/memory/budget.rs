@@ -66,6 +66,7 @@ impl Budget {
     /// Creates a budget of `bytes` for request frames, and as much again for responses.
     pub fn new(bytes: u64) -> Budget {
         let large = bytes / LARGE_FRAMES_SHARE_DIVISOR;
+        // In the order of `MemoryUse`, which is the index.
         let shares = [bytes - large, large, bytes].map(BudgetShare::new);
         Budget { small_frame_max: bytes / LARGE_FRAME_DIVISOR, shares }
     }

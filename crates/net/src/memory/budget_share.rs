@@ -70,7 +70,6 @@ impl BudgetShare {
         self.is_short.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of bytes left in the share; negative when more is charged than the share has.
     #[cfg(test)]
     pub fn free(&self) -> i64 {
         self.free.load(Ordering::Relaxed)
@@ -88,6 +87,7 @@ impl BudgetShare {
             return Duration::ZERO;
         }
         match queue.shortage {
+            // Another oldest frame, or another need of it, is progress and starts the time anew.
             Some((before, since)) if before == oldest => now.saturating_duration_since(since),
             _ => {
                 queue.shortage = Some((oldest, now));
@@ -103,11 +103,14 @@ impl BudgetShare {
 
     /// Reserves `bytes` of the share and returns `true` if enough are left and no frame waits; reserves nothing otherwise.
     pub fn try_reserve(&self, bytes: usize) -> bool {
+        // A new frame must not overtake those that wait, or they could wait forever.
         !self.is_short() && self.try_take(bytes)
     }
 
     /// Gives `bytes` back to the share and wakes the oldest frame that waits for memory.
     pub fn release(&self, bytes: usize) {
+        // `poll_reserve` sets the flag and then reads `free`; this is the reverse. With `SeqCst`, at least one side
+        // sees the other, so no wake-up is lost.
         self.free.fetch_add(bytes as i64, Ordering::SeqCst);
         if self.is_short.load(Ordering::SeqCst) {
             self.queue().wake_oldest();
@@ -125,6 +128,7 @@ impl BudgetShare {
         self.is_short.store(true, Ordering::SeqCst);
         queue.waiting.insert(age, WaitingFrame { bytes, wake: Some(Wake::of(cx)) });
         let is_oldest = queue.waiting.first_key_value().is_some_and(|(&first, _)| first == age);
+        // Only one frame has the overdraft, and keeps it until it is complete.
         let may_exceed = queue.overdraft.map_or(is_oldest, |holder| holder == age);
         if (is_oldest || may_exceed) && self.try_take(bytes) {
             self.unqueue(&mut queue, age);
@@ -133,6 +137,7 @@ impl BudgetShare {
         if !may_exceed {
             return Poll::Pending;
         }
+        // All memory may be held by partial frames that wait for more. Unless one may exceed the share, none completes.
         queue.overdraft = Some(age);
         self.charge(bytes);
         self.unqueue(&mut queue, age);
@@ -142,6 +147,7 @@ impl BudgetShare {
     /// Removes the request frame of this age from the queue for memory, and ends its right to exceed the share, because the frame
     /// is complete or given up.
     pub fn finish(&self, age: FrameAge) {
+        // The flag is set while any frame is queued or has the overdraft, so this frame has nothing to give up.
         if !self.is_short() {
             return;
         }
@@ -155,6 +161,7 @@ impl BudgetShare {
     /// Removes a request frame from the queue for memory, and wakes the oldest frame left, which tries again to reserve memory.
     fn unqueue(&self, queue: &mut Queue, age: FrameAge) {
         queue.waiting.remove(&age);
+        // One release may be enough for several frames, so each frame that leaves the queue wakes the next.
         queue.wake_oldest();
         self.is_short.store(queue.overdraft.is_some() || !queue.waiting.is_empty(), Ordering::SeqCst);
     }

@@ -78,8 +78,10 @@ impl ReceiveBuffer {
         if self.is_empty() || wanted <= self.bytes.len() - self.start {
             return Poll::Ready(());
         }
+        // The declared size chooses the share, but never the amount.
         let purpose = self.buffers.budget.use_of_frame(self.expected_len());
         if wanted > NO_WAIT_BYTES_MAX {
+            // A frame keeps its age through all steps of growth, and so its place in the queue.
             let age = self.age_in(purpose);
             ready!(self.buffers.budget.share(purpose).poll_reserve(age, wanted, cx));
             self.replace(wanted, wanted, purpose);
@@ -111,6 +113,7 @@ impl ReceiveBuffer {
 
     /// Returns the free part of the buffer, into which the rest of the partial frame is to be read.
     pub fn unfilled(&mut self) -> &mut [u8] {
+        // Only to the end of this frame: the next ones go to the read buffer and are handled there without a copy.
         let end = (self.start + self.expected_len()).clamp(self.end, self.bytes.len());
         &mut self.bytes[self.end..end]
     }
@@ -123,6 +126,7 @@ impl ReceiveBuffer {
     /// Completes the partial frame, if there is one, with bytes from the front of `from`, and returns the number of bytes taken.
     pub fn complete_frame(&mut self, from: &[u8]) -> Result<usize, BadSize> {
         let mut taken = 0;
+        // Two rounds if the size prefix is incomplete: only the prefix tells how much is missing.
         while !self.is_empty() && taken < from.len() {
             let len = frame_len(self.unhandled(), self.max_frame_bytes)?.unwrap_or(PREFIX_LEN);
             let missing = len.saturating_sub(self.end - self.start);
@@ -144,6 +148,8 @@ impl ReceiveBuffer {
         let need = self.end - self.start + rest.len();
         if self.bytes.len() - self.end < rest.len() {
             let expected = if self.is_empty() { self.expected_len_of(rest) } else { self.expected_len() };
+            // These bytes may lie in the read buffer of the event loop, which cannot be held while waiting for the
+            // budget.
             self.grow_without_waiting(need, capacity(need, expected), self.buffers.budget.use_of_frame(expected));
         }
         self.bytes[self.end..self.end + rest.len()].copy_from_slice(rest);
@@ -153,6 +159,7 @@ impl ReceiveBuffer {
     /// Removes all bytes but the last `n`, because the service has handled them.
     pub fn keep_last(&mut self, n: usize) {
         self.start = self.end - n;
+        // An idle connection holds no memory and no place in the budget.
         if n == 0 {
             self.clear();
         }
@@ -181,12 +188,14 @@ impl ReceiveBuffer {
     /// Moves the unhandled bytes to the front of a buffer of at least `len` bytes, of which `reserved` are charged already.
     fn replace(&mut self, len: usize, reserved: usize, purpose: MemoryUse) {
         let new = self.buffers.take(len);
+        // A spare buffer may be larger than `len`. All of it is charged, because `give_back` releases all of it.
         self.buffers.budget.share(purpose).charge(new.len() - reserved);
         let unhandled = self.start..self.end;
         let old = std::mem::replace(&mut self.bytes, new);
         (self.start, self.end) = (0, unhandled.len());
         self.bytes[..unhandled.len()].copy_from_slice(&old[unhandled]);
         self.give_back(old);
+        // Only after `give_back`, which releases the old buffer from the old share.
         self.charged_to = purpose;
     }
 

@@ -100,6 +100,7 @@ impl Throughput {
         let (total, [last, before]) = (self.total_bytes.get(), self.samples.get());
         self.samples.set([total, last]);
         let window_ms = 2 * period.as_millis().max(1) as u64;
+        // A peer that was idle before its request began would look slow over the whole window.
         (before >= self.held.get().since).then(|| (total - before) * 1000 / window_ms)
     }
 }

@@ -23,6 +23,7 @@ impl PageCacheProbe {
         if self.useless_reads.load(Relaxed) >= USELESS_READS_MAX {
             return 0;
         }
+        // If the kernel cannot tell, the bytes count as cached and `sendfile` reads them itself.
         let cached = file.cached_bytes(position, len.into()).unwrap_or(len.into());
         match len - u32::try_from(cached).unwrap_or(len).min(len) {
             0 if is_being_filled(file, position + u64::from(len) - 1) => len,

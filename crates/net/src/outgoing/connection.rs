@@ -144,6 +144,7 @@ impl Connection {
         let connecting = timeout(options.connect_timeout, Connection::connect(address, options)).await;
         let mut connection = connecting
             .map_err(|_| ConnectError::TimedOut { address: address.clone(), after: options.connect_timeout })??;
+        // Before the login: brokers allow that, and the answer has the version of SaslAuthenticate.
         let versions = connection.fetch_versions(options.software).await;
         let tls = options.protection.tls.as_ref();
         connection.versions = versions.map_err(|error| refused_at_start(address, error, tls))?;
@@ -417,6 +418,7 @@ impl Connection {
                 return Ok(versions);
             }
             let own = versions.iter().find(|api| api.api_key == ApiKey::API_VERSIONS.0);
+            // Always lower than the last attempt, so the loop ends whatever the broker names.
             version = own.map_or(0, |own| own.max_version.clamp(0, version - 1));
         }
     }
@@ -488,6 +490,7 @@ async fn write_requests(
     loop {
         let next = tokio::select! {
             next = outgoing.recv() => next,
+            // The reader task has ended, so no response can come.
             () = awaiting.closed() => None,
         };
         let OutgoingRequest { frame, correlation_id, completion } = match next {
@@ -498,6 +501,7 @@ async fn write_requests(
             }
             None => return,
         };
+        // Only before a request: the broker checks the expiry of a session when a request comes (KIP-368).
         if let Some(renewal) = renewal.as_mut().filter(|renewal| renewal.is_due())
             && let Err(reason) = renewal.log_in(&mut write, &awaiting).await
         {
@@ -506,6 +510,7 @@ async fn write_requests(
         }
         let written = match completion {
             Completion::Response(answer) => {
+                // Before the write, so that the reader knows of the request when its response comes.
                 if awaiting.send(AwaitedResponse { correlation_id, answer }).await.is_err() {
                     return;
                 }
@@ -566,6 +571,7 @@ impl<R: AsyncRead + Unpin> Reader<R> {
             // broken peer.
             let Ok(next) = awaited.try_recv() else { return };
             let frame = frame.and_then(|frame| self.check_correlation_id(frame, next.correlation_id));
+            // After an error the stream is out of step, and later responses cannot be matched.
             let ended = frame.is_err();
             // The caller may have stopped waiting.
             let _ = next.answer.send(frame);
@@ -600,6 +606,7 @@ impl<R: AsyncRead + Unpin> Reader<R> {
         // The buffer grows as bytes arrive. Only the length of the last complete frame is allocated at once.
         let mut frame = Vec::with_capacity(len.min(self.last_len.max(FIRST_READ_BYTES)));
         let read = (&mut self.read).take(len as u64).read_to_end(&mut frame).await;
+        // The bytes that arrived, not those declared.
         self.last_len = frame.len();
         Ok(read.is_ok_and(|read| read == len).then_some(frame))
     }

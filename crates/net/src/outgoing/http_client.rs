@@ -34,6 +34,7 @@ const ACCEPT: &str = "application/jwk-set+json, application/json, */*;q=0.1";
 /// The server doesn't respond with the status 200 and the whole document, or redirects to an unprotected URL.
 pub fn fetch(url: &Url, tls: impl Fn() -> Result<Tls, TlsError>, patience: Duration) -> io::Result<Vec<u8>> {
     let (clock, mut url) = (Clock::real(), url.clone());
+    // One deadline for all redirects together.
     let deadline = clock.monotonic() + patience;
     for _ in 0..=REDIRECTS_MAX {
         let tls = url.is_encrypted().then(&tls).transpose().map_err(io::Error::other)?;

@@ -63,10 +63,12 @@ impl Link {
     /// [`LinkOptions::requests_max`] requests wait already; no connection can be opened; or an attempt to open one failed a moment
     /// ago, and the pause before the next one has not passed.
     pub async fn connection(&self) -> Result<LinkedConnection<'_>, LinkError> {
+        // Refused instead of queued: requests to a node that hangs must not pile up.
         let permit = self.requests.try_acquire().map_err(|_| LinkError::Full { max: self.requests_max })?;
         let mut status = self.status.subscribe();
         let known_failure = status.borrow().failure().cloned();
         loop {
+            // In each round: a connection that ended while this request waited leaves the link unused.
             self.status.send_if_modified(Status::request_connection);
             if let Some(connection) = status.borrow_and_update().connection(known_failure.as_ref()) {
                 return Ok(LinkedConnection { connection: connection?, _permit: permit });
@@ -203,6 +205,7 @@ impl Status {
     /// another one.
     fn fail(&mut self, failure: LinkFailure) -> bool {
         let before = self.failed.take();
+        // A node that stays down is logged once, not at each attempt.
         let is_news = before.as_ref().is_none_or(|(_, known)| known.to_string() != failure.to_string());
         let since = before.map_or_else(Instant::now, |(since, _)| since);
         (self.step, self.failed) = (Step::Pausing, Some((since, Arc::new(failure))));
@@ -219,6 +222,7 @@ impl Status {
     fn connection(&self, known: Option<&Arc<LinkFailure>>) -> Option<Result<Arc<Connection>, LinkError>> {
         let is_known = |failure: &Arc<LinkFailure>| known.is_some_and(|known| Arc::ptr_eq(known, failure));
         match &self.step {
+            // A connection that has just failed: the request waits until the task has noticed.
             Step::Open(connection) => connection.is_open().then(|| Ok(Arc::clone(connection))),
             Step::Closed => Some(Err(LinkError::Removed)),
             step => {
@@ -271,6 +275,7 @@ impl Connector {
         for address in addresses.iter() {
             match self.open_to(address).await {
                 Ok(connection) => return Ok(connection),
+                // A wrong node says more about the cause than an address at which nobody responds.
                 Err(refused @ LinkFailure::Refused { .. }) => reason = Some(refused),
                 Err(failure) => reason = reason.or(Some(failure)),
             }
@@ -300,6 +305,7 @@ impl Connector {
             () = has_moved => return Ok(()),
         }
         tracing::info!(node = self.node, %address, "the connection to a node has ended");
+        // Without a pause, a node that accepts and closes at once would be called in a tight loop.
         if begun.elapsed() < self.options.backoff.max { Err(LinkFailure::Ended { address }) } else { Ok(()) }
     }
 
@@ -326,6 +332,7 @@ impl Connector {
     /// Changes the status of the link, unless the link was closed meanwhile.
     fn update(&self, change: impl FnOnce(&mut Status)) {
         self.status.send_if_modified(|status| {
+            // An aborted task may still run until its next await, and must not open the link again.
             let is_live = !matches!(status.step, Step::Closed);
             if is_live {
                 change(status);

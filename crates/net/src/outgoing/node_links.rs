@@ -38,6 +38,7 @@ impl Links {
             };
             links.insert(node, link);
         }
+        // Closed explicitly, because requests may still hold these links.
         before.values().for_each(|link| link.close());
     }
 

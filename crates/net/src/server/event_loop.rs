@@ -55,6 +55,7 @@ pub(crate) fn spawn<S: Service>(
                     cold_reads,
                     warning_limit: WarningLimit::default(),
                 });
+                // Before any task runs, so that each `Wake` made on this thread finds the inbox.
                 inbox.install();
                 let _close_at_end = CloseInbox(Arc::clone(&inbox));
                 runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
@@ -96,6 +97,7 @@ impl<S: Service> EventLoop<S> {
     async fn run(mut self) {
         spawn_local(sweep(Rc::clone(&self.context)));
         let shutdown = self.handle_messages().await;
+        // First, so that no new connection prolongs the drain.
         self.acceptors.drain(..).for_each(|task| task.abort());
         let grace = if shutdown == Shutdown::Drain { self.context.config.drain } else { Duration::ZERO };
         let context = Rc::clone(&self.context);
@@ -111,12 +113,14 @@ impl<S: Service> EventLoop<S> {
 
     /// Handles messages from other threads until one of them asks for a shutdown.
     async fn handle_messages(&mut self) -> Shutdown {
+        // Swapped with the queue of the inbox, so the lock is held for no work and the vectors are used again.
         let mut messages = Messages::default();
         loop {
             poll_fn(|cx| self.inbox.poll_take(cx, &mut messages)).await;
             let stats = &self.context.stats;
             stats.inbox_batches.add(1);
             stats.wakes_from_outside.add(messages.wakes.len() as u64);
+            // On this thread a wake-up is a push to the queue of the runtime, without a system call.
             messages.wakes.drain(..).for_each(|waker| waker.wake());
             for ping in messages.pings.drain(..) {
                 stats.pongs.add(1);
@@ -129,6 +133,7 @@ impl<S: Service> EventLoop<S> {
             if let Some(start_accepting) = messages.start_accepting.take() {
                 self.acceptors = start_accepting();
             }
+            // Last, so that the wake-ups and connections of the same batch are not lost.
             if let Some(shutdown) = messages.shutdown.take() {
                 return shutdown;
             }

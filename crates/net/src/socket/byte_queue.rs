@@ -31,6 +31,7 @@ impl Leftover {
     pub fn skip(&mut self, len: usize) {
         self.taken += len;
         if self.taken == self.bytes.len() {
+            // Frees the memory, so that an idle connection holds none.
             *self = Leftover::default();
         }
     }

@@ -59,6 +59,7 @@ impl PlainStream {
     /// Records that the socket has no bytes to receive, so that [`PlainStream::poll_readable`] waits for the next event of the
     /// kernel.
     pub fn clear_readable(&self) {
+        // Tokio clears the readiness when the closure reports `WouldBlock`; no system call is made.
         let _: io::Result<()> = self.0.try_io(Interest::READABLE, || Err(ErrorKind::WouldBlock.into()));
     }
 
@@ -74,6 +75,7 @@ impl PlainStream {
             true => recv(&self.0, second, RecvFlags::empty())?.0,
             false => rustix::io::readv(&self.0, &mut [IoSliceMut::new(first), IoSliceMut::new(second)])?,
         };
+        // A short read has emptied the socket, which saves the call that would return `EAGAIN`.
         Ok(Received { len, is_drained: len < room })
     }
 
@@ -81,6 +83,7 @@ impl PlainStream {
     /// an incomplete packet until the next call (`MSG_MORE`).
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
         let more = if more_follows { SendFlags::MORE } else { SendFlags::empty() };
+        // `NOSIGNAL`: a closed peer gives an error, not SIGPIPE.
         let len = send(&self.0, bytes, SendFlags::NOSIGNAL | more)?;
         Ok(Sent { len, is_full: len < bytes.len() })
     }
@@ -92,6 +95,7 @@ impl PlainStream {
     /// If the file has no descriptor, as on a simulated disk.
     pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<Sent> {
         let file = slice.file.fd().expect("an outbox copies the bytes of a file without a descriptor");
+        // With a position of its own, `sendfile` leaves the offset of the shared descriptor alone.
         let mut position = slice.position;
         let len = rustix::fs::sendfile(&self.0, file, Some(&mut position), len as usize)?;
         Ok(Sent { len, is_full: false })

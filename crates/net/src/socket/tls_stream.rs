@@ -54,6 +54,7 @@ impl TlsStream {
     /// expects an unencrypted connection would take an alert for the size of a huge response (KAFKA-4090).
     pub fn poll_handshake(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), TlsError>> {
         loop {
+            // Sending comes first: the peer answers only when it has all messages so far.
             while !self.unsent.is_empty() {
                 ready!(self.tcp.poll_writable(cx))?;
                 match self.flush() {
@@ -65,6 +66,7 @@ impl TlsStream {
                 return Poll::Ready(Ok(()));
             }
             ready!(self.tcp.poll_readable(cx))?;
+            // A request that arrives with the end of the handshake is kept in `decrypted`.
             match self.read_records(&mut [], &mut []) {
                 Ok(read) if read.is_end => return Poll::Ready(Err(TlsError::Closed)),
                 Ok(read) if read.is_drained => self.tcp.clear_readable(),
@@ -85,6 +87,7 @@ impl TlsStream {
         if !self.decrypted.is_empty() {
             let len = self.decrypted.take_into(first);
             let len = len + self.decrypted.take_into(second);
+            // The socket was not read, so nothing is known about it.
             return Ok(Received { len, is_drained: false });
         }
         loop {
@@ -92,6 +95,7 @@ impl TlsStream {
             if read.len > 0 || read.is_end {
                 return Ok(Received { len: read.len, is_drained: read.is_drained && self.decrypted.is_empty() });
             }
+            // Only a part of a record has arrived. A length of 0 would mean the end of the stream.
             if read.is_drained {
                 return Err(ErrorKind::WouldBlock.into());
             }
@@ -101,6 +105,7 @@ impl TlsStream {
     /// Encrypts as many bytes from the front of `bytes` as fit into one write, and sends them with one `send`. `more_follows`
     /// lets the kernel delay an incomplete packet until the next call (`MSG_MORE`).
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+        // Records must leave in order, and a peer that reads nothing holds at most one write.
         self.flush()?;
         let len = bytes.len().min(WRITE_BYTES_MAX);
         self.send_encrypted(&bytes[..len], more_follows || len < bytes.len())
@@ -150,6 +155,8 @@ impl TlsStream {
             Err(error) if error.kind() == ErrorKind::WouldBlock => 0,
             sent => sent?.len,
         };
+        // Encrypted records have used up their sequence numbers and cannot be made again. So the rest is kept, and all
+        // of `bytes` counts as sent.
         self.unsent.append(&outgoing[sent..len]);
         Ok(Sent { len: bytes.len(), is_full: sent < len })
     }
@@ -169,6 +176,7 @@ impl TlsStream {
         if received.len == 0 {
             return Ok(ReadRecords { len: 0, is_drained: true, is_end: true });
         }
+        // Before `rustls` sees the bytes, because it would answer with an alert.
         if std::mem::take(&mut self.is_new) && incoming[0] != HANDSHAKE_RECORD {
             return Err(TlsError::NotTls);
         }
@@ -183,6 +191,7 @@ impl TlsStream {
             Err(error) if error.kind() != ErrorKind::WouldBlock && processed.is_ok() => return Err(error.into()),
             _ => {}
         }
+        // Only now, so that the peer has got the alert that explains the error.
         let processed = processed?;
         self.is_closed_by_peer |= processed.is_closed_by_peer;
         // A new vector each time, so that a connection without a partial record owns no memory for one.
@@ -199,6 +208,7 @@ impl TlsStream {
                 ConnectionState::EncodeTlsData(mut message) => encode(&mut message, &mut replies),
                 ConnectionState::TransmitTlsData(message) => message.done(),
                 ConnectionState::WriteTraffic(mut traffic) => {
+                    // Messages of the protocol, such as a key update, must precede the data.
                     outgoing[..replies.len()].copy_from_slice(&replies);
                     let encrypted = traffic.encrypt(bytes, &mut outgoing[replies.len()..]).map_err(io::Error::other)?;
                     self.partial.drain(..discard);

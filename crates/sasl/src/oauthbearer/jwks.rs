@@ -89,6 +89,7 @@ impl Key {
                 let number =
                     |name| bytes(name).map(|n| n.into_iter().skip_while(|byte| *byte == 0).collect::<Vec<_>>());
                 let (modulus, exponent) = (number("n")?, number("e")?);
+                // RSA keys have at least 2,048 bits (RFC 7518, section 3.3).
                 (modulus.len() >= 256).then_some(Public::Rsa { modulus, exponent })?
             }
             ("EC", Some("P-256")) => Public::Curve("ES256", point(&bytes("x")?, &bytes("y")?, 32)?),
@@ -116,6 +117,7 @@ impl Public {
                     "PS256" => &RSA_PSS_2048_8192_SHA256,
                     "PS384" => &RSA_PSS_2048_8192_SHA384,
                     "PS512" => &RSA_PSS_2048_8192_SHA512,
+                    // The token names its own algorithm, so `none` and HMAC with the public key must fail here.
                     _ => return false,
                 };
                 let key = RsaPublicKeyComponents { n: modulus, e: exponent };

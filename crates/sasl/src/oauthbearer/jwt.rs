@@ -40,8 +40,10 @@ impl TokenRules {
         let algorithm = header["alg"].as_str().filter(|_| header["crit"].is_null()).ok_or(TokenError::Format)?;
         let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| TokenError::Format)?;
         if !keys.verify(header["kid"].as_str(), algorithm, signed.as_bytes(), &signature) {
+            // Cut short, because the text comes from the client and goes to the log.
             return Err(TokenError::Signature(algorithm.chars().take(16).collect()));
         }
+        // The claims count only now that the signature is verified.
         self.check_claims(&object(claims)?, now_ms)
     }
 
@@ -61,6 +63,7 @@ impl TokenRules {
 
     fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<AcceptedToken, TokenError> {
         let invalid = |name: &str| TokenError::Claim(name.to_owned());
+        // The bound keeps the sums and the milliseconds below from overflowing.
         let seconds = |name: &str| claims[name].as_f64().filter(|time| time.abs() < 1e11).map(|time| time as i64);
         let now_s = now_ms.div_euclid(1000);
         let expires_s = seconds("exp").ok_or_else(|| invalid("exp"))?;

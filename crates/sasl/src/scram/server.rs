@@ -53,6 +53,7 @@ impl Challenged {
         accounts: Accounts<'_>,
     ) -> Result<(Challenged, Vec<u8>), Failure> {
         let first = ClientFirst::parse(message)?;
+        // An unknown name gets a made-up account, and fails only at the proof, as a wrong password does.
         let account = match first.has_token {
             true => accounts.delegated.ok_or(Failure::DelegationToken)?(hash, &first.name),
             false => (accounts.users)(hash, &first.name),
@@ -85,6 +86,7 @@ impl Challenged {
         let Some(keys) = first.or(second).filter(|_| is_bound) else {
             return Err(Failure::Credentials { user: self.name });
         };
+        // After the proof, so that only the owner of the password gets this error.
         if self.is_other {
             return Err(Failure::OtherIdentity { user: self.name });
         }
@@ -107,6 +109,7 @@ impl Challenged {
         hash_counter::add(1);
         let stored = digest(self.hash.digest(), &client_key);
         let is_equal = verify_slices_are_equal(stored.as_ref(), &keys.stored).is_ok();
+        // `zip` ignores the end of a proof that is too long.
         (is_equal && proof.len() == self.hash.output_len()).then_some(keys)
     }
 }

@@ -142,6 +142,7 @@ impl Authority {
         let signer = point_of(&proof.public_key).ok_or_else(|| refused("its key has another algorithm"))?;
         let signer = UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, signer);
         let signed = [CONTEXT, &wanted.der].concat();
+        // A certificate is public. Only this signature shows that the sender has its private key.
         signer.verify(&signed, &signature).map_err(|_| refused("its signature is wrong"))?;
         let wanted = Certificate::parse(&wanted.der).map_err(|Malformed| refused("it is damaged"))?;
         Ok(CheckedRequest { proof, wanted })
@@ -160,6 +161,7 @@ impl Authority {
         now_ms: i64,
     ) -> Result<Certificate, AuthorityError> {
         let (wanted, of_outsider) = (&request.wanted, request.renewed().filter(|_| !is_member));
+        // With the same names, the request could only be for more time, which a removed node must not get.
         if of_outsider.is_some_and(|old| old.names == wanted.names) {
             return Err(refused(
                 "no node of the cluster presents the old certificate at its address; a node that was removed needs a \
@@ -175,6 +177,7 @@ impl Authority {
             return Err(refused("it has too many names"));
         }
         let names: Vec<String> = wanted.names.iter().map(name).collect::<Result<_, _>>()?;
+        // Only the names and the key come from the request; the authority sets all else.
         self.sign_server(&names, &key, now_ms, of_outsider.map(|old| old.not_after_ms))
     }
 }

@@ -44,6 +44,7 @@ impl ChainRules<'_> {
                 return Err(CertificateError::UnhandledCriticalExtension);
             }
             let is_issuer = |issuer: &Certificate| {
+                // Name constraints are not evaluated here, so an issuer that has some is not used.
                 !issuer.usage.has_name_constraints
                     && issuer.usage.intermediates_max.is_none_or(|max| intermediates_below <= max)
                     && signature::has_signed(issuer, &last, self.algorithms)
@@ -52,6 +53,7 @@ impl ChainRules<'_> {
                 return Ok(());
             }
             let next = unused.iter().position(is_issuer).ok_or(CertificateError::UnknownIssuer)?;
+            // Each intermediate is used once, so certificates that sign each other cannot make the loop endless.
             last = unused.swap_remove(next);
             intermediates_below += 1;
         }

@@ -15,6 +15,7 @@ pub(super) fn choose(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Re
     };
     let options = variable("KAFKA_OPTS").unwrap_or_default();
     let property = |name: &str| {
+        // As in Java, the last definition of a property wins.
         let value = options.split_whitespace().rev().find_map(|option| option.strip_prefix(name));
         value.map(|value| value.trim_matches(['"', '\''])).filter(|value| !value.is_empty())
     };

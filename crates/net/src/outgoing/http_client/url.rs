@@ -78,6 +78,7 @@ impl FromStr for Url {
         let has_port = host.rsplit_once(':').is_some_and(|(_, port)| port.bytes().all(|digit| digit.is_ascii_digit()));
         let address = if has_port { host.parse() } else { format!("{host}:{port}").parse() };
         let address: Address = address.map_err(|_| EXPECTED)?;
+        // Spaces and line breaks could add headers to the request, and `@` could hide the real host.
         match path.bytes().all(is_safe) && address.host.bytes().all(is_safe) && !host.contains('@') {
             true => Ok(Url { is_encrypted, address, path }),
             false => Err(EXPECTED),
