@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
 
-use crate::source::is_for_tests;
+use crate::source_file::is_for_tests;
 use crate::tokens::is_mark;
 use crate::{SourceFile, Workspace};
 

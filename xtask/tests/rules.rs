@@ -18,7 +18,9 @@ fn the_workspace_keeps_all_rules() {
         ("a folder has at most 25 modules side by side", xtask::folder_sizes),
         ("files and functions are short", xtask::sizes),
         ("every file begins with its purpose", xtask::docs),
-        ("a doc comment can be read alone", xtask::wording),
+        ("a doc comment begins with a noun or a verb", xtask::wording),
+        ("comments and documents are at most 120 columns wide", xtask::line_widths),
+        ("links and paths in documents exist", xtask::links),
         ("only host and net have unsafe code, each time with its reason", xtask::unsafe_code),
         ("no test is skipped or sleeps, and no library code unwraps", xtask::banned),
         ("an error is no bare String", xtask::string_errors),
@@ -41,5 +43,6 @@ fn assert_was_read(workspace: &Workspace) {
     for path in ["crates/host/src/lib.rs", "crates/wire/derive/src/lib.rs", "xtask/tests/rules.rs"] {
         assert!(workspace.files.iter().any(|file| file.path == path), "{path} was not read");
     }
+    assert!(workspace.documents.iter().any(|document| document.path == "README.md"), "README.md was not read");
     assert!(workspace.metadata["packages"].as_array().is_some_and(|packages| packages.len() > 5));
 }

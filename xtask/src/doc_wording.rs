@@ -1,5 +1,5 @@
-//! The rule that the first word of a doc comment names a thing or an action, so that the comment can be read without any other
-//! text.
+//! The rule that the first word of a doc comment names a thing or an action. A comment may be short, and may use the
+//! terms of STYLE.md without explaining them.
 
 use crate::{SourceFile, Violation, Workspace};
 
@@ -9,7 +9,7 @@ const VAGUE: &[&str] = &[
     "whether", "which", "who", "whose", "why",
 ];
 
-/// Returns every doc comment that begins with a vague word, with "the same", or that has fewer than three words.
+/// Returns every doc comment that begins with a vague word or with "the same".
 pub fn wording(workspace: &Workspace) -> Vec<Violation> {
     workspace.files.iter().flat_map(file_violations).collect()
 }
@@ -36,12 +36,8 @@ fn doc_text(line: &str) -> Option<&str> {
 
 fn verdict(comment: &str) -> Option<String> {
     let first = comment.split([' ', ',', '.', ':', ';', '\'']).next().unwrap_or_default().to_lowercase();
-    if VAGUE.contains(&first.as_str()) || comment.to_lowercase().starts_with("the same") {
-        return Some(format!("a doc comment begins with a noun or a verb, not with `{first}`"));
-    }
-    let is_code = comment.contains('`');
-    (comment.split_whitespace().count() < 3 && !is_code)
-        .then(|| format!("`{comment}` explains nothing: name the thing and what it does"))
+    let is_vague = VAGUE.contains(&first.as_str()) || comment.to_lowercase().starts_with("the same");
+    is_vague.then(|| format!("a doc comment begins with a noun or a verb, not with `{first}`"))
 }
 
 #[cfg(test)]
@@ -49,9 +45,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn vague_and_short_comments_are_found() {
+    fn vague_comments_are_found_and_short_ones_are_not() {
         let text = "//! Files of tests.\n\n/// What is left.\nfn a() {}\n/// Returns what\n/// is left.\nfn b() {}\n/// The same\n/// for c.\n\
-                    fn c() {}\n/// It may.\nfn d() {}\n/// Goes on.\nfn e() {}\n/// `retention.ms`.\nfn f() {}\n";
+                    fn c() {}\n/// It may.\nfn d() {}\n/// The leader.\nfn e() {}\n/// `retention.ms`.\nfn f() {}\n";
         let file = SourceFile::parse("a.rs", text).unwrap();
         let found: Vec<String> = file_violations(&file).iter().map(Violation::to_string).collect();
         assert_eq!(
@@ -60,7 +56,6 @@ mod tests {
                 "a.rs:3: a doc comment begins with a noun or a verb, not with `what`",
                 "a.rs:8: a doc comment begins with a noun or a verb, not with `the`",
                 "a.rs:11: a doc comment begins with a noun or a verb, not with `it`",
-                "a.rs:13: `Goes on.` explains nothing: name the thing and what it does",
             ]
         );
     }
