@@ -1,29 +1,29 @@
-//! An access rule ([`Acl`]), and the resources that rules protect.
+//! An [`Acl`], and the resources that ACLs protect.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
 
-/// The name in a rule that stands for all resources of a type.
+/// The name in an ACL that stands for all resources of a type.
 pub const EVERY_NAME: &str = "*";
 
-/// A rule that allows or denies an operation: an entry of an access control list (ACL).
+/// An entry of an access control list (ACL), which allows or denies an operation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Acl {
-    /// The type of the resources that the rule is about.
+    /// The type of the resources that the ACL is about.
     pub resource_type: ResourceType,
     /// The meaning of `resource_name`.
     pub pattern: Pattern,
     /// The name of the resource, or the beginning of the names of several; `*` stands for all resources of the type.
     pub resource_name: Arc<str>,
-    /// The principal that the rule is about, such as `User:alice`; `User:*` stands for all.
+    /// The principal that the ACL is about, such as `User:alice`; `User:*` stands for all.
     pub principal: Arc<str>,
     /// The address from which the client connects: an IP address, a range such as `10.0.0.0/8`, or `*` for any.
     pub host: Arc<str>,
-    /// The operation that the rule allows or denies.
+    /// The operation that the ACL allows or denies.
     pub operation: Operation,
-    /// The effect of the rule.
+    /// The effect of the ACL.
     pub permission: Permission,
 }
 
@@ -37,7 +37,7 @@ pub struct Resource<'n> {
 }
 
 impl Acl {
-    /// Returns whether the rule is about all resources of its type.
+    /// Returns whether the ACL is about all resources of its type.
     pub fn is_for_every_name(&self) -> bool {
         self.pattern == Pattern::Literal && &*self.resource_name == EVERY_NAME
     }
@@ -63,7 +63,7 @@ impl<'n> Resource<'n> {
     }
 }
 
-/// Writes the rule as a phrase, such as ``allow User:alice read on topic `orders` from any host``.
+/// Writes the ACL as a phrase, such as ``allow User:alice read on topic `orders` from any host``.
 impl fmt::Display for Acl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Acl { resource_type: kind, resource_name: name, principal, operation, permission, .. } = self;
@@ -96,18 +96,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_can_be_read_as_a_phrase() {
-        let rule = |resource_type, pattern, name: &str, host: &str| {
+    fn an_acl_can_be_read_as_a_phrase() {
+        let acl = |resource_type, pattern, name: &str, host: &str| {
             let (operation, permission) = (Operation::Read, Permission::Allow);
             let (resource_name, principal, host) = (name.into(), "User:alice".into(), host.into());
             Acl { resource_type, pattern, resource_name, principal, host, operation, permission }.to_string()
         };
         let (topic, cluster) = (ResourceType::Topic, ResourceType::Cluster);
         for (text, phrase) in [
-            (rule(topic, Pattern::Literal, "a", "*"), "topic `a` from any host"),
-            (rule(topic, Pattern::Literal, "*", "10.0.0.0/8"), "every topic from 10.0.0.0/8"),
-            (rule(topic, Pattern::Prefixed, "a", "::1"), "every topic that begins with `a` from ::1"),
-            (rule(cluster, Pattern::Literal, "kafka-cluster", "*"), "the cluster from any host"),
+            (acl(topic, Pattern::Literal, "a", "*"), "topic `a` from any host"),
+            (acl(topic, Pattern::Literal, "*", "10.0.0.0/8"), "every topic from 10.0.0.0/8"),
+            (acl(topic, Pattern::Prefixed, "a", "::1"), "every topic that begins with `a` from ::1"),
+            (acl(cluster, Pattern::Literal, "kafka-cluster", "*"), "the cluster from any host"),
         ] {
             assert_eq!(text, format!("allow User:alice read on {phrase}"));
         }

@@ -1,36 +1,36 @@
-//! [`AclFilter`]: selects access rules to show or to delete.
+//! [`AclFilter`]: selects ACLs to show or to delete.
 
 use crate::acl::{Acl, EVERY_NAME};
 use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
 
-/// A filter that selects the rules that match all of its fields.
+/// A filter that selects the ACLs that match all of its fields.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AclFilter {
-    /// The type of the resources in the rules; `None` for any.
+    /// The type of the resources in the ACLs; `None` for any.
     pub resource_type: Option<ResourceType>,
-    /// The name of the resource in the rules; `None` for any.
+    /// The name of the resource in the ACLs; `None` for any.
     pub resource_name: Option<String>,
-    /// The way in which `resource_name` is compared with the pattern of a rule.
+    /// The way in which `resource_name` is compared with the pattern of an ACL.
     pub pattern: PatternFilter,
-    /// The principal in the rules; `None` for any.
+    /// The principal in the ACLs; `None` for any.
     pub principal: Option<String>,
-    /// The host in the rules, as a text; `None` for any.
+    /// The host in the ACLs, as a text; `None` for any.
     pub host: Option<String>,
-    /// The operation in the rules; `None` for any.
+    /// The operation in the ACLs; `None` for any.
     pub operation: Option<Operation>,
-    /// The effect of the rules; `None` for any.
+    /// The effect of the ACLs; `None` for any.
     pub permission: Option<Permission>,
 }
 
-/// The way in which the name in a filter is compared with the pattern of a rule.
+/// The way in which the name in a filter is compared with the pattern of an ACL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum PatternFilter {
-    /// The rule has the name as it is, in a pattern of any kind.
+    /// The ACL has the name as it is, in a pattern of any kind.
     #[default]
     Any,
-    /// The rule applies to the resource with this name (KIP-290).
+    /// The ACL applies to the resource with this name (KIP-290).
     Match,
-    /// The rule has the name as it is, in a pattern of this kind.
+    /// The ACL has the name as it is, in a pattern of this kind.
     Kind(Pattern),
 }
 

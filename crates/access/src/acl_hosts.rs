@@ -1,8 +1,8 @@
-//! [`Hosts`]: the client addresses that an access rule is about.
+//! [`Hosts`]: the client addresses that an ACL is about.
 
 use std::net::IpAddr;
 
-/// The client addresses that an access rule is about.
+/// The client addresses that an ACL is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hosts {
     /// The addresses of all clients.
@@ -14,12 +14,12 @@ pub enum Hosts {
         /// The number of bits that all addresses of the range have in common.
         bits: u8,
     },
-    /// No address, because the rule has another text, such as a host name. As in Apache Kafka, such a rule never applies.
+    /// No address, because the ACL has another text, such as a host name. As in Apache Kafka, such an ACL never applies.
     None,
 }
 
 impl Hosts {
-    /// Parses the host of a rule: `*`, an IP address, or a range such as `10.0.0.0/8`.
+    /// Parses the host of an ACL: `*`, an IP address, or a range such as `10.0.0.0/8`.
     pub fn parse(text: &str) -> Hosts {
         if text == "*" {
             return Hosts::Any;
@@ -42,7 +42,7 @@ impl Hosts {
         Hosts::Range { address, bits: if address.is_ipv4() { 32 } else { 128 } }
     }
 
-    /// Returns whether the rule is about clients at `host`. An IPv4 address must not be in the form of IPv6.
+    /// Returns whether the ACL is about clients at `host`. An IPv4 address must not be in the form of IPv6.
     pub fn contains(&self, host: IpAddr) -> bool {
         match (self, host) {
             (Hosts::Any, _) => true,
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_is_about_an_address_a_range_or_all() {
+    fn an_acl_is_about_an_address_a_range_or_all() {
         for (text, host, contains) in [
             ("*", "10.1.2.3", true),
             ("10.1.2.3", "10.1.2.3", true),

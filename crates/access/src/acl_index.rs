@@ -1,11 +1,11 @@
-//! [`Rules`]: access rules, arranged so that a decision looks at few of them.
+//! [`AclIndex`]: ACLs, arranged so that a decision looks at few of them.
 //!
 //! ```text
-//! principal --hash table--> its rules, sorted by the type of the resource, the kind of the pattern, and the name
+//! principal --hash table--> its ACLs, sorted by the type of the resource, the kind of the pattern, and the name
 //! ```
 //!
-//! A decision searches the rules of the client's principal and those of `User:*`: for the name of the resource, for each beginning of
-//! the name that some rule has, and for `*`. So the number of rules for other principals and resources hardly matters.
+//! A decision searches the ACLs of the client's principal and those of `User:*`: for the name of the resource, for each beginning of
+//! the name that some ACL has, and for `*`. So the number of ACLs for other principals and resources hardly matters.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,103 +15,103 @@ use crate::acl_hosts::Hosts;
 use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
 use crate::client_identity::Client;
 
-/// The principal in rules that are about all clients.
+/// The principal in ACLs that are about all clients.
 const EVERYBODY: &str = "User:*";
 
-/// Access rules, arranged for fast decisions.
+/// ACLs, arranged for fast decisions.
 #[derive(Debug, Default)]
-pub struct Rules {
-    by_principal: HashMap<Arc<str>, SortedRules>,
-    all: SortedRules,
+pub struct AclIndex {
+    by_principal: HashMap<Arc<str>, SortedAcls>,
+    all: SortedAcls,
 }
 
-/// Rules that are sorted by [`Rule::key`].
+/// ACLs that are sorted by [`IndexedAcl::key`].
 #[derive(Debug, Default)]
-struct SortedRules(Vec<Rule>);
+struct SortedAcls(Vec<IndexedAcl>);
 
 #[derive(Debug, Clone)]
-struct Rule {
+struct IndexedAcl {
     acl: Arc<Acl>,
     hosts: Hosts,
-    /// The bits of the operations that the rule allows or denies, also those that it only implies.
+    /// The bits of the operations that the ACL allows or denies, also those that it only implies.
     operations: i32,
 }
 
-impl FromIterator<Arc<Acl>> for Rules {
-    fn from_iter<I: IntoIterator<Item = Arc<Acl>>>(acls: I) -> Rules {
-        let all = SortedRules::new(acls.into_iter().map(Rule::new).collect());
-        let mut by_principal: HashMap<Arc<str>, SortedRules> = HashMap::new();
+impl FromIterator<Arc<Acl>> for AclIndex {
+    fn from_iter<I: IntoIterator<Item = Arc<Acl>>>(acls: I) -> AclIndex {
+        let all = SortedAcls::new(acls.into_iter().map(IndexedAcl::new).collect());
+        let mut by_principal: HashMap<Arc<str>, SortedAcls> = HashMap::new();
         // Taken in sorted order, so the list of each principal is sorted too.
-        for rule in &all.0 {
-            by_principal.entry(Arc::clone(&rule.acl.principal)).or_default().0.push(rule.clone());
+        for entry in &all.0 {
+            by_principal.entry(Arc::clone(&entry.acl.principal)).or_default().0.push(entry.clone());
         }
-        Rules { by_principal, all }
+        AclIndex { by_principal, all }
     }
 }
 
-impl Rules {
-    /// Returns the rule that decides whether the client may use `operation` on `resource`: one that denies it, or else one that allows
-    /// it. Returns `None` if no rule is about that.
+impl AclIndex {
+    /// Returns the ACL that decides whether the client may use `operation` on `resource`: one that denies it, or else one that allows
+    /// it. Returns `None` if no ACL is about that.
     pub fn decide(&self, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> Option<&Acl> {
         let mut allowing = None;
-        for rule in self.of(client).flat_map(|rules| rules.matching(resource)) {
-            if rule.operations & operation.bit() == 0 || !rule.hosts.contains(client.host) {
+        for entry in self.of(client).flat_map(|entries| entries.matching(resource)) {
+            if entry.operations & operation.bit() == 0 || !entry.hosts.contains(client.host) {
                 continue;
             }
-            match rule.acl.permission {
-                Permission::Deny => return Some(&rule.acl),
+            match entry.acl.permission {
+                Permission::Deny => return Some(&entry.acl),
                 // The search goes on, because a denial wins however unspecific it is.
-                Permission::Allow => allowing = allowing.or(Some(&*rule.acl)),
+                Permission::Allow => allowing = allowing.or(Some(&*entry.acl)),
             }
         }
         allowing
     }
 
-    /// Returns the rule that decides whether the client may use `operation` on any resource of the type `kind`. Returns `None` if no rule
-    /// allows it, or if other rules deny it wherever one does.
+    /// Returns the ACL that decides whether the client may use `operation` on any resource of the type `kind`. Returns `None` if no ACL
+    /// allows it, or if other ACLs deny it wherever one does.
     pub fn decide_any(&self, client: &Client<'_>, operation: Operation, kind: ResourceType) -> Option<&Acl> {
-        // As in Apache Kafka, operations that a rule only implies don't count here.
-        let applies = |rule: &Rule| {
-            matches!(rule.acl.operation, named if named == operation || named == Operation::All)
-                && rule.hosts.contains(client.host)
+        // As in Apache Kafka, operations that an ACL only implies don't count here.
+        let applies = |entry: &IndexedAcl| {
+            matches!(entry.acl.operation, named if named == operation || named == Operation::All)
+                && entry.hosts.contains(client.host)
         };
-        let rules = || self.of(client).flat_map(|rules| rules.of_type(kind)).filter(|rule| applies(rule));
+        let entries = || self.of(client).flat_map(|entries| entries.of_type(kind)).filter(|entry| applies(entry));
         let for_every_name =
-            |permission| rules().find(|rule| rule.acl.permission == permission && rule.acl.is_for_every_name());
-        if let Some(rule) = for_every_name(Permission::Deny).or_else(|| for_every_name(Permission::Allow)) {
-            return Some(&rule.acl);
+            |permission| entries().find(|entry| entry.acl.permission == permission && entry.acl.is_for_every_name());
+        if let Some(entry) = for_every_name(Permission::Deny).or_else(|| for_every_name(Permission::Allow)) {
+            return Some(&entry.acl);
         }
-        let denies = |rule: &Rule| rule.acl.permission == Permission::Deny && applies(rule);
+        let denies = |entry: &IndexedAcl| entry.acl.permission == Permission::Deny && applies(entry);
         let is_denied = |acl: &Acl| {
             let name = &*acl.resource_name;
-            self.of(client).any(|rules| {
-                rules.prefixes(Resource { kind, name }).flatten().any(denies)
-                    || acl.pattern == Pattern::Literal && rules.named(Resource { kind, name }).iter().any(denies)
+            self.of(client).any(|entries| {
+                entries.prefixes(Resource { kind, name }).flatten().any(denies)
+                    || acl.pattern == Pattern::Literal && entries.named(Resource { kind, name }).iter().any(denies)
             })
         };
-        let mut allowing = rules().filter(|rule| rule.acl.permission == Permission::Allow);
-        allowing.find(|rule| !is_denied(&rule.acl)).map(|rule| &*rule.acl)
+        let mut allowing = entries().filter(|entry| entry.acl.permission == Permission::Allow);
+        allowing.find(|entry| !is_denied(&entry.acl)).map(|entry| &*entry.acl)
     }
 
-    /// Returns whether any rule is about `resource`, for whichever client.
+    /// Returns whether any ACL is about `resource`, for whichever client.
     pub fn has_any_for(&self, resource: Resource<'_>) -> bool {
         self.all.matching(resource).next().is_some()
     }
 
-    /// Returns the rules that may be about the client: those of its principal, and those of everybody.
-    fn of(&self, client: &Client<'_>) -> impl Iterator<Item = &SortedRules> {
+    /// Returns the ACLs that may be about the client: those of its principal, and those of everybody.
+    fn of(&self, client: &Client<'_>) -> impl Iterator<Item = &SortedAcls> {
         [client.principal, EVERYBODY].into_iter().filter_map(|principal| self.by_principal.get(principal))
     }
 }
 
-impl SortedRules {
-    fn new(mut rules: Vec<Rule>) -> SortedRules {
-        rules.sort_by(|one, other| one.key().cmp(&other.key()));
-        SortedRules(rules)
+impl SortedAcls {
+    fn new(mut entries: Vec<IndexedAcl>) -> SortedAcls {
+        entries.sort_by(|one, other| one.key().cmp(&other.key()));
+        SortedAcls(entries)
     }
 
-    /// Returns the rules that are about `resource`, the most specific ones first.
-    fn matching<'r>(&'r self, resource: Resource<'_>) -> impl Iterator<Item = &'r Rule> {
+    /// Returns the ACLs that are about `resource`, the most specific ones first.
+    fn matching<'r>(&'r self, resource: Resource<'_>) -> impl Iterator<Item = &'r IndexedAcl> {
         let for_every_name = match resource.name {
             // `named(resource)` has these already.
             EVERY_NAME => &[],
@@ -120,59 +120,59 @@ impl SortedRules {
         self.named(resource).iter().chain(self.prefixes(resource).flatten()).chain(for_every_name)
     }
 
-    /// Returns the rules that have the name of `resource` as a whole.
-    fn named(&self, Resource { kind, name }: Resource<'_>) -> &[Rule] {
+    /// Returns the ACLs that have the name of `resource` as a whole.
+    fn named(&self, Resource { kind, name }: Resource<'_>) -> &[IndexedAcl] {
         let key = (kind, Pattern::Literal, name.as_bytes());
-        let rules = &self.0[self.0.partition_point(|rule| rule.key() < key)..];
-        &rules[..rules.iter().take_while(|rule| rule.key() == key).count()]
+        let entries = &self.0[self.0.partition_point(|entry| entry.key() < key)..];
+        &entries[..entries.iter().take_while(|entry| entry.key() == key).count()]
     }
 
-    /// Returns the rules that have a beginning of the name of `resource`, in one slice for each of these beginnings, the longest first.
-    fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> Prefixes<'r, 'n> {
-        Prefixes { rules: &self.0, kind, name: name.as_bytes() }
+    /// Returns the ACLs that have a beginning of the name of `resource`, in one slice for each of these beginnings, the longest first.
+    fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> PrefixMatches<'r, 'n> {
+        PrefixMatches { entries: &self.0, kind, name: name.as_bytes() }
     }
 
-    fn of_type(&self, kind: ResourceType) -> &[Rule] {
-        let rules = &self.0[self.0.partition_point(|rule| rule.acl.resource_type < kind)..];
-        &rules[..rules.partition_point(|rule| rule.acl.resource_type == kind)]
+    fn of_type(&self, kind: ResourceType) -> &[IndexedAcl] {
+        let entries = &self.0[self.0.partition_point(|entry| entry.acl.resource_type < kind)..];
+        &entries[..entries.partition_point(|entry| entry.acl.resource_type == kind)]
     }
 }
 
-/// An iterator over the rules with a beginning of a name.
-struct Prefixes<'r, 'n> {
-    /// The rules that may still follow, sorted by [`Rule::key`].
-    rules: &'r [Rule],
+/// An iterator over the ACLs with a beginning of a name.
+struct PrefixMatches<'r, 'n> {
+    /// The ACLs that may still follow, sorted by [`IndexedAcl::key`].
+    entries: &'r [IndexedAcl],
     kind: ResourceType,
-    /// The longest beginning of the name that a rule in `rules` can have.
+    /// The longest beginning of the name that an ACL in `entries` can have.
     name: &'n [u8],
 }
 
-impl<'r> Iterator for Prefixes<'r, '_> {
-    type Item = &'r [Rule];
+impl<'r> Iterator for PrefixMatches<'r, '_> {
+    type Item = &'r [IndexedAcl];
 
-    fn next(&mut self) -> Option<&'r [Rule]> {
+    fn next(&mut self) -> Option<&'r [IndexedAcl]> {
         loop {
-            // All beginnings of a name are sorted before the name. The last rule before it has one, or shows how long they can be.
+            // All beginnings of a name are sorted before the name. The last ACL before it has one, or shows how long they can be.
             let key = (self.kind, Pattern::Prefixed, self.name);
-            let rules = &self.rules[..self.rules.partition_point(|rule| rule.key() <= key)];
-            let (kind, pattern, prefix) = rules.last()?.key();
+            let entries = &self.entries[..self.entries.partition_point(|entry| entry.key() <= key)];
+            let (kind, pattern, prefix) = entries.last()?.key();
             if (kind, pattern) != (self.kind, Pattern::Prefixed) {
                 return None;
             }
             if self.name.starts_with(prefix) {
                 let (earlier, found) =
-                    rules.split_at(rules.partition_point(|rule| rule.key() < (kind, pattern, prefix)));
-                self.rules = earlier;
+                    entries.split_at(entries.partition_point(|entry| entry.key() < (kind, pattern, prefix)));
+                self.entries = earlier;
                 return Some(found);
             }
             let common = self.name.iter().zip(prefix).take_while(|(one, other)| one == other).count();
-            (self.rules, self.name) = (rules, &self.name[..common]);
+            (self.entries, self.name) = (entries, &self.name[..common]);
         }
     }
 }
 
-impl Rule {
-    fn new(acl: Arc<Acl>) -> Rule {
+impl IndexedAcl {
+    fn new(acl: Arc<Acl>) -> IndexedAcl {
         // As in Kafka, only an allowed operation implies another: to deny Read does not deny Describe.
         let implied = match (acl.permission, acl.operation) {
             (_, Operation::All) => i32::MAX,
@@ -182,7 +182,7 @@ impl Rule {
             (Permission::Allow, Operation::AlterConfigs) => Operation::DescribeConfigs.bit(),
             _ => 0,
         };
-        Rule { hosts: Hosts::parse(&acl.host), operations: acl.operation.bit() | implied, acl }
+        IndexedAcl { hosts: Hosts::parse(&acl.host), operations: acl.operation.bit() | implied, acl }
     }
 
     fn key(&self) -> (ResourceType, Pattern, &[u8]) {

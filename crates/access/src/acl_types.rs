@@ -1,22 +1,22 @@
-//! The words of access rules: types of resources, operations, kinds of patterns and permissions, with Kafka's numbers for them.
+//! The types of the fields of an ACL: resource types, operations, pattern types and permissions, with Kafka's numbers for them.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// The error for a text that is none of the words that access rules have in its place.
+/// The error for a text that names no value of a field of an ACL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UnknownWord {
+pub struct UnknownAclValue {
     /// The words that are possible in this place.
     known: &'static [&'static str],
 }
 
-impl fmt::Display for UnknownWord {
+impl fmt::Display for UnknownAclValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "expected one of: {}", self.known.join(", "))
     }
 }
 
-impl std::error::Error for UnknownWord {}
+impl std::error::Error for UnknownAclValue {}
 
 /// Returns whether both texts are the same word, in upper or lower case, and with or without hyphens: Kafka writes
 /// `DESCRIBE_CONFIGS` and `DescribeConfigs`.
@@ -28,7 +28,7 @@ fn is_same_word(one: &str, other: &str) -> bool {
 }
 
 /// Declares an enum whose variants have a number in Kafka's protocol, and a name for people.
-macro_rules! words {
+macro_rules! acl_enum {
     ($(#[$doc:meta])* $type:ident: $($(#[$variant_doc:meta])* $code:literal $variant:ident $name:literal;)*) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -69,18 +69,18 @@ macro_rules! words {
         }
 
         impl FromStr for $type {
-            type Err = UnknownWord;
+            type Err = UnknownAclValue;
 
-            fn from_str(text: &str) -> Result<$type, UnknownWord> {
+            fn from_str(text: &str) -> Result<$type, UnknownAclValue> {
                 let found = $type::EACH.iter().find(|word| is_same_word(word.name(), text));
-                found.copied().ok_or(UnknownWord { known: &[$($name,)*] })
+                found.copied().ok_or(UnknownAclValue { known: &[$($name,)*] })
             }
         }
     };
 }
 
-words! {
-    /// The type of a resource that access rules protect.
+acl_enum! {
+    /// The type of a resource that ACLs protect.
     ResourceType:
     /// A topic, by its name.
     2 Topic "topic";
@@ -96,8 +96,8 @@ words! {
     7 User "user";
 }
 
-words! {
-    /// The meaning of the resource name in an access rule.
+acl_enum! {
+    /// The meaning of the resource name in an ACL.
     Pattern:
     /// The whole name of a resource, or `*` for every name.
     3 Literal "literal";
@@ -105,10 +105,10 @@ words! {
     4 Prefixed "prefixed";
 }
 
-words! {
-    /// The operation that an access rule allows or denies.
+acl_enum! {
+    /// The operation that an ACL allows or denies.
     Operation:
-    /// All operations, in a rule.
+    /// All operations, in an ACL.
     2 All "all";
     /// Reading records of a topic, or being a member of a group.
     3 Read "read";
@@ -128,7 +128,7 @@ words! {
     10 DescribeConfigs "describe-configs";
     /// Changing the configs of a resource.
     11 AlterConfigs "alter-configs";
-    /// Writing as an idempotent producer without the right to write to any topic.
+    /// Writing as an idempotent producer without authorization to write to any topic.
     12 IdempotentWrite "idempotent-write";
     /// Creating delegation tokens for another user (KIP-373).
     13 CreateTokens "create-tokens";
@@ -138,12 +138,12 @@ words! {
     15 TwoPhaseCommit "two-phase-commit";
 }
 
-words! {
-    /// The effect of an access rule.
+acl_enum! {
+    /// The effect of an ACL.
     Permission:
-    /// The rule denies the operation.
+    /// The ACL denies the operation.
     2 Deny "deny";
-    /// The rule allows the operation.
+    /// The ACL allows the operation.
     3 Allow "allow";
 }
 

@@ -5,12 +5,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::acl::{Acl, Resource};
-use crate::acl_index::Rules;
+use crate::acl_index::AclIndex;
 use crate::acl_types::{Operation, Permission, ResourceType};
 use crate::client_identity::Client;
 use crate::principal::Principal;
 
-/// A name that no resource should have. Apache Kafka asks for it to learn what a client may do without any rule.
+/// A name that no resource should have. Apache Kafka asks for it to learn what a client may do without any ACL.
 const NOBODYS_NAME: &str = "hardcode";
 
 /// The settings of an authorizer, which the operator sets for each node.
@@ -18,15 +18,15 @@ const NOBODYS_NAME: &str = "hardcode";
 pub struct Settings {
     /// The principals that may do everything (`super.users`).
     pub super_users: HashSet<Principal>,
-    /// `true` if everybody may use a resource that no rule is about (`allow.everyone.if.no.acl.found`).
+    /// `true` if everybody may use a resource that no ACL is about (`allow.everyone.if.no.acl.found`).
     pub allows_everyone_without_acl: bool,
 }
 
-/// The settings of a node together with the access rules of its cluster.
+/// The settings of a node together with the ACLs of its cluster.
 #[derive(Debug, Default)]
 pub struct Authorizer {
     settings: Arc<Settings>,
-    rules: Rules,
+    acls: AclIndex,
 }
 
 /// A decision, with its reason.
@@ -34,11 +34,11 @@ pub struct Authorizer {
 pub enum Decision<'r> {
     /// The client may do everything (`super.users`).
     SuperUser,
-    /// The rule in the field allows or denies the operation.
-    Rule(&'r Acl),
-    /// No rule is about the resource, and everybody may use such resources (`allow.everyone.if.no.acl.found`).
+    /// The ACL in the field allows or denies the operation.
+    Acl(&'r Acl),
+    /// No ACL is about the resource, and everybody may use such resources (`allow.everyone.if.no.acl.found`).
     NoAcl,
-    /// No rule allows the operation.
+    /// No ACL allows the operation.
     NotAllowed,
     /// There is no authorizer, so everybody may do everything.
     NoAuthorizer,
@@ -47,12 +47,12 @@ pub enum Decision<'r> {
 impl Authorizer {
     /// Creates the authorizer of a node, which decides by `acls`.
     pub fn new(settings: Settings, acls: impl IntoIterator<Item = Arc<Acl>>) -> Authorizer {
-        Authorizer { settings: Arc::new(settings), rules: acls.into_iter().collect() }
+        Authorizer { settings: Arc::new(settings), acls: acls.into_iter().collect() }
     }
 
     /// Returns an authorizer with the same settings that decides by `acls`.
     pub fn with_acls(&self, acls: impl IntoIterator<Item = Arc<Acl>>) -> Authorizer {
-        Authorizer { settings: Arc::clone(&self.settings), rules: acls.into_iter().collect() }
+        Authorizer { settings: Arc::clone(&self.settings), acls: acls.into_iter().collect() }
     }
 
     /// Decides whether the client may use `operation` on `resource`.
@@ -61,21 +61,21 @@ impl Authorizer {
         if self.settings.super_users.contains(client.principal) {
             return Decision::SuperUser;
         }
-        match self.rules.decide(client, operation, resource) {
-            Some(rule) => Decision::Rule(rule),
+        match self.acls.decide(client, operation, resource) {
+            Some(acl) => Decision::Acl(acl),
             // An ACL for any principal on the resource ends the default for all.
-            None if self.settings.allows_everyone_without_acl && !self.rules.has_any_for(resource) => Decision::NoAcl,
+            None if self.settings.allows_everyone_without_acl && !self.acls.has_any_for(resource) => Decision::NoAcl,
             None => Decision::NotAllowed,
         }
     }
 
     /// Decides whether the client may use `operation` on at least one resource of the type `kind`, whatever its name.
     pub fn decide_any(&self, client: &Client<'_>, operation: Operation, kind: ResourceType) -> Decision<'_> {
-        let without_rule = self.decide(client, operation, Resource { kind, name: NOBODYS_NAME });
-        if without_rule.is_allowed() {
-            return without_rule;
+        let without_acl = self.decide(client, operation, Resource { kind, name: NOBODYS_NAME });
+        if without_acl.is_allowed() {
+            return without_acl;
         }
-        self.rules.decide_any(client, operation, kind).map_or(Decision::NotAllowed, Decision::Rule)
+        self.acls.decide_any(client, operation, kind).map_or(Decision::NotAllowed, Decision::Acl)
     }
 }
 
@@ -84,7 +84,7 @@ impl Decision<'_> {
     pub fn is_allowed(&self) -> bool {
         match self {
             Decision::SuperUser | Decision::NoAcl | Decision::NoAuthorizer => true,
-            Decision::Rule(rule) => rule.permission == Permission::Allow,
+            Decision::Acl(acl) => acl.permission == Permission::Allow,
             Decision::NotAllowed => false,
         }
     }
@@ -95,7 +95,7 @@ impl fmt::Display for Decision<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Decision::SuperUser => f.write_str("super.users has the principal"),
-            Decision::Rule(rule) => write!(f, "{rule}"),
+            Decision::Acl(acl) => write!(f, "{acl}"),
             Decision::NoAcl => f.write_str("no ACL is about the resource, and allow.everyone.if.no.acl.found is true"),
             Decision::NotAllowed => f.write_str("no ACL allows it"),
             Decision::NoAuthorizer => f.write_str("there is no authorizer"),

@@ -1,4 +1,4 @@
-//! [`Principal`]: the identity of a client, as access rules name it.
+//! [`Principal`]: the identity of a client, as ACLs name it.
 
 use std::borrow::Borrow;
 use std::fmt;

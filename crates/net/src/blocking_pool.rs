@@ -23,10 +23,10 @@ pub const BLOCKING_CALLS_MAX: usize = Pool::QUEUED_MAX / 4;
 /// A limited part of a thread pool, for one kind of work that may block, such as disk reads. A clone is another handle to the
 /// same part.
 #[derive(Clone, Debug)]
-pub struct BlockingPool(Arc<Shared>);
+pub struct BlockingPool(Arc<PoolWithPermits>);
 
 #[derive(Debug)]
-struct Shared {
+struct PoolWithPermits {
     pool: Arc<Pool>,
     places: Arc<Semaphore>,
 }
@@ -47,7 +47,7 @@ impl BlockingPool {
     /// Creates a part of `pool` in which at most `places` calls are queued or running; further calls wait. All parts of a pool
     /// together must fit into its queue ([`Pool::QUEUED_MAX`]); a call that finds the queue full fails.
     pub fn new(pool: &Arc<Pool>, places: usize) -> BlockingPool {
-        BlockingPool(Arc::new(Shared { pool: Arc::clone(pool), places: Arc::new(Semaphore::new(places)) }))
+        BlockingPool(Arc::new(PoolWithPermits { pool: Arc::clone(pool), places: Arc::new(Semaphore::new(places)) }))
     }
 
     /// Runs `work` on the pool and returns its result. Nothing happens until the future is polled. Work whose future is dropped

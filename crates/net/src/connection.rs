@@ -25,13 +25,13 @@ use tokio::task::yield_now;
 
 use crate::admission::connection_counts::AcceptedConnection;
 use crate::connection::cold_reads::ColdRead;
-use crate::connection::deadlines::{CloseCause, Monitor, Phase};
+use crate::connection::deadlines::{CloseCause, ConnectionMonitor, ConnectionPhase};
 use crate::connection::loop_context::LoopContext;
 use crate::connection::send_responses::poll_send_outbox;
-use crate::frames::{BadSize, Frames, split};
-use crate::memory::budget::{Charge, MemoryUse};
+use crate::frames::{BadFrameSize, Frames, split};
+use crate::memory::budget::{BudgetCharge, MemoryUse};
 use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
-use crate::memory::slow_peers::{HeldMemory, TooSlow};
+use crate::memory::slow_peers::{HeldMemory, SlowPeerReport};
 use crate::socket::Socket;
 use crate::socket::plain_stream::PlainStream;
 use crate::socket::stream::Stream;
@@ -48,7 +48,7 @@ const LINGER: Duration = Duration::from_millis(100);
 /// Serves one accepted connection until it ends, and logs the reason.
 pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
     let AcceptedConnection { stream, peer, listener, tls, permit } = accepted;
-    let registration = Registration { monitor: context.registry.add(), context };
+    let registration = RegistryEntry { monitor: context.registry.add(), context };
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
     let serving = pin!(async {
         let mut connection = match registration.open(stream, tls).await {
@@ -73,13 +73,13 @@ pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>,
 type CertifiedUser = Result<Option<String>, tls::PrincipalError>;
 
 /// The reason for which a connection ended, which decides how it is logged.
-enum End {
+enum ConnectionEnd {
     /// The peer sent bytes that are no request. Logged as a warning.
-    BadFrame(BadSize),
+    BadFrame(BadFrameSize),
     /// The service refused a request by closing the connection, which gives the client no reason. Logged as a warning.
     Refused(CloseReason),
     /// Other connections waited for the memory that the peer held. Logged as a warning, because the peer may be an honest one.
-    TooSlow(TooSlow),
+    TooSlow(SlowPeerReport),
     /// The TLS handshake with the peer of an encrypted listener failed. Logged as a warning.
     Handshake(TlsError),
     /// The connection ended as expected, or by an I/O error. Logged only for debugging, unless this happened during the TLS
@@ -87,52 +87,56 @@ enum End {
     Closed(CloseReason),
 }
 
-impl From<CloseCause> for End {
-    fn from(cause: CloseCause) -> End {
+impl From<CloseCause> for ConnectionEnd {
+    fn from(cause: CloseCause) -> ConnectionEnd {
         match cause {
-            CloseCause::Deadline(reason) => End::Closed(reason.into()),
-            CloseCause::TooSlow(slow) => End::TooSlow(slow),
+            CloseCause::Deadline(reason) => ConnectionEnd::Closed(reason.into()),
+            CloseCause::TooSlow(slow) => ConnectionEnd::TooSlow(slow),
         }
     }
 }
 
-impl From<TlsError> for End {
-    fn from(error: TlsError) -> End {
-        End::Handshake(error)
+impl From<TlsError> for ConnectionEnd {
+    fn from(error: TlsError) -> ConnectionEnd {
+        ConnectionEnd::Handshake(error)
     }
 }
 
-impl From<BadSize> for End {
-    fn from(bad: BadSize) -> End {
-        End::BadFrame(bad)
+impl From<BadFrameSize> for ConnectionEnd {
+    fn from(bad: BadFrameSize) -> ConnectionEnd {
+        ConnectionEnd::BadFrame(bad)
     }
 }
 
-impl From<io::Error> for End {
-    fn from(e: io::Error) -> End {
-        End::Closed(e.to_string().into())
+impl From<io::Error> for ConnectionEnd {
+    fn from(e: io::Error) -> ConnectionEnd {
+        ConnectionEnd::Closed(e.to_string().into())
     }
 }
 
-impl From<CloseReason> for End {
-    fn from(reason: CloseReason) -> End {
-        End::Closed(reason)
+impl From<CloseReason> for ConnectionEnd {
+    fn from(reason: CloseReason) -> ConnectionEnd {
+        ConnectionEnd::Closed(reason)
     }
 }
 
 /// The entry of a connection in the registry of its event loop, which checks deadlines. Dropping it removes the entry.
-struct Registration {
+struct RegistryEntry {
     context: Rc<LoopContext>,
-    monitor: Rc<Monitor>,
+    monitor: Rc<ConnectionMonitor>,
 }
 
-impl Registration {
+impl RegistryEntry {
     /// Creates the socket of a connection, and completes the TLS handshake if the listener is encrypted. Returns the user in the client's
     /// certificate, too.
-    async fn open(&self, stream: TcpStream, tls: Option<Arc<tls::Listener>>) -> Result<(Socket, CertifiedUser), End> {
+    async fn open(
+        &self,
+        stream: TcpStream,
+        tls: Option<Arc<tls::Listener>>,
+    ) -> Result<(Socket, CertifiedUser), ConnectionEnd> {
         let stream = PlainStream::new(stream)?;
         let Some(listener) = tls else { return Ok((Socket::new(Stream::Plain(stream)), Ok(None))) };
-        self.start_phase(Phase::Handshake);
+        self.start_phase(ConnectionPhase::Handshake);
         // Taken once: the handshake and the principal come from one configuration, even if it is replaced meanwhile.
         let server = listener.current();
         let config = Arc::clone(&server.config);
@@ -140,7 +144,7 @@ impl Registration {
         let mut socket = Socket::new(Stream::Tls(Box::new(stream)));
         poll_fn(|cx| socket.poll_handshake(cx)).await?;
         self.context.stats.handshakes.add(1);
-        self.start_phase(Phase::Idle);
+        self.start_phase(ConnectionPhase::Idle);
         let certificates = socket.certificates();
         let user = certificates.map(|certificates| server.principals.name_of_peer(Some(certificates))).transpose();
         Ok((socket, user))
@@ -148,7 +152,7 @@ impl Registration {
 
     /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the connection, such as
     /// a passed deadline. Returns the reason for the end.
-    async fn run(&self, mut serving: Pin<&mut impl Future<Output = End>>) -> End {
+    async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEnd>>) -> ConnectionEnd {
         self.context.stats.connections_opened.add(1);
         poll_fn(|cx| {
             self.monitor.set_waker(cx);
@@ -161,18 +165,18 @@ impl Registration {
         .await
     }
 
-    fn log(&self, peer: SocketAddr, end: &End) {
+    fn log(&self, peer: SocketAddr, end: &ConnectionEnd) {
         match end {
-            End::Handshake(error) => {
+            ConnectionEnd::Handshake(error) => {
                 self.context.stats.handshakes_failed.add(HandshakeFailure::from(error));
                 self.warn(peer, error, "connection closed: the TLS handshake failed");
             }
-            End::Closed(reason) if self.monitor.phase() == Phase::Handshake => {
+            ConnectionEnd::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
                 self.context.stats.handshakes_failed.add(HandshakeFailure::TimedOut);
                 self.warn(peer, reason, "connection closed: the TLS handshake was not completed");
             }
-            End::Closed(reason) => tracing::debug!(%peer, %reason, "connection closed"),
-            End::TooSlow(slow) => {
+            ConnectionEnd::Closed(reason) => tracing::debug!(%peer, %reason, "connection closed"),
+            ConnectionEnd::TooSlow(slow) => {
                 self.context.stats.connections_too_slow.add(1);
                 self.warn(
                     peer,
@@ -180,16 +184,18 @@ impl Registration {
                     "connection closed: its peer was the slowest while memory for requests was short",
                 );
             }
-            End::Refused(reason) => self.warn(peer, reason, "connection closed: a request was refused"),
-            End::BadFrame(bad) => self.warn(peer, bad, "connection closed: not a request"),
+            ConnectionEnd::Refused(reason) => self.warn(peer, reason, "connection closed: a request was refused"),
+            ConnectionEnd::BadFrame(bad) => self.warn(peer, bad, "connection closed: not a request"),
         }
     }
 
     /// Returns the reason for which the TLS handshake failed; `None` if the connection ended after it.
-    fn handshake_failure(&self, end: &End) -> Option<String> {
+    fn handshake_failure(&self, end: &ConnectionEnd) -> Option<String> {
         match end {
-            End::Handshake(error) => Some(error.to_string()),
-            End::Closed(reason) if self.monitor.phase() == Phase::Handshake => Some(reason.to_string()),
+            ConnectionEnd::Handshake(error) => Some(error.to_string()),
+            ConnectionEnd::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
+                Some(reason.to_string())
+            }
             _ => None,
         }
     }
@@ -203,12 +209,12 @@ impl Registration {
         }
     }
 
-    fn start_phase(&self, phase: Phase) {
+    fn start_phase(&self, phase: ConnectionPhase) {
         self.context.registry.start_phase(&self.monitor, phase);
     }
 
     /// Sets the phase, but restarts the deadline only if the phase changes: waiting is no progress.
-    fn stay_in_phase(&self, phase: Phase) {
+    fn stay_in_phase(&self, phase: ConnectionPhase) {
         if self.monitor.phase() != phase {
             self.start_phase(phase);
         }
@@ -216,7 +222,7 @@ impl Registration {
 
     /// Charges `bytes` of responses, which the peer did not take at once, to the memory budget. If `unsent` has an earlier charge
     /// for them, its number of bytes changes. Dropping the charge releases them.
-    fn charge_responses(&self, unsent: &mut Option<Charge>, received: &ReceiveBuffer, bytes: usize) {
+    fn charge_responses(&self, unsent: &mut Option<BudgetCharge>, received: &ReceiveBuffer, bytes: usize) {
         let throughput = &self.monitor.throughput;
         // The start of the measurement stays, or a peer that takes a few bytes at a time would never be judged.
         if let Some(charge) = unsent {
@@ -227,11 +233,11 @@ impl Registration {
         // One more byte marks this moment: earlier samples of the total are smaller, so they do not count.
         throughput.add(1);
         throughput.set_held(HeldMemory::new(received.charged(), throughput.total_bytes()).with_responses(bytes));
-        *unsent = Some(Charge::new(&self.context.buffers.budget, MemoryUse::Responses, bytes));
+        *unsent = Some(BudgetCharge::new(&self.context.buffers.budget, MemoryUse::Responses, bytes));
     }
 }
 
-impl Drop for Registration {
+impl Drop for RegistryEntry {
     fn drop(&mut self) {
         self.context.stats.connections_closed.add(1);
         self.context.registry.remove();
@@ -239,20 +245,19 @@ impl Drop for Registration {
 }
 
 struct Connection<'r, S: Service> {
-    registration: &'r Registration,
+    registration: &'r RegistryEntry,
     service: &'r S,
     session: S::Session,
     socket: Socket,
     received: ReceiveBuffer,
     /// `false` until the client has logged in, if it has to.
     is_trusted: bool,
-    /// The size of the largest accepted frame, in bytes.
     max_frame_bytes: u32,
     /// The responses that the connection has to send, in an outbox borrowed from the event loop; `None` without responses.
     outbox: Option<Box<Outbox>>,
     /// The memory of the responses in the outbox and of those already encrypted, charged to the budget while the peer does not
     /// take them.
-    unsent: Option<Charge>,
+    unsent: Option<BudgetCharge>,
     /// The disk read that the next bytes of the outbox wait for; `None` if they can be sent.
     cold_read: Option<ColdRead>,
     /// The time for which the client must pause now, because it has used up a quota; zero without a pause.
@@ -261,7 +266,7 @@ struct Connection<'r, S: Service> {
 }
 
 impl<'r, S: Service> Connection<'r, S> {
-    fn new(registration: &'r Registration, service: &'r S, socket: Socket, peer: Peer) -> Self {
+    fn new(registration: &'r RegistryEntry, service: &'r S, socket: Socket, peer: Peer) -> Self {
         let context = &registration.context;
         let session = service.connect(peer);
         let is_trusted = service.is_trusted(&session);
@@ -287,7 +292,7 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    async fn run(&mut self) -> End {
+    async fn run(&mut self) -> ConnectionEnd {
         loop {
             if let Err(end) = self.take_turn().await {
                 return end;
@@ -296,7 +301,7 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Takes one turn, and waits for the response to a parked request if there is one.
-    async fn take_turn(&mut self) -> Result<(), End> {
+    async fn take_turn(&mut self) -> Result<(), ConnectionEnd> {
         // The service does not report the end of a login, so each turn asks until the client is trusted.
         if !self.is_trusted {
             self.check_trust();
@@ -308,7 +313,7 @@ impl<'r, S: Service> Connection<'r, S> {
         self.flush().await?;
         match result? {
             TurnResult::Done => self.yield_sometimes().await,
-            TurnResult::Close(reason) => return Err(End::Refused(reason)),
+            TurnResult::Close(reason) => return Err(ConnectionEnd::Refused(reason)),
             TurnResult::Parked(response) => {
                 // No frame is handled meanwhile, which keeps the responses in the order of their requests.
                 self.wait_for_response(response).await?;
@@ -325,8 +330,8 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Reads nothing for the time `pause`, because the client has used up a quota.
-    async fn let_client_pause(&mut self, pause: Duration) -> Result<(), End> {
-        self.registration.start_phase(Phase::Waiting);
+    async fn let_client_pause(&mut self, pause: Duration) -> Result<(), ConnectionEnd> {
+        self.registration.start_phase(ConnectionPhase::Waiting);
         let mut timer = pin!(tokio::time::sleep(pause));
         poll_fn(|cx| {
             if self.registration.context.registry.is_draining() {
@@ -352,7 +357,7 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Reads from the socket until a frame is complete, then has the service handle the frames.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Result<TurnResult, End>> {
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Result<TurnResult, ConnectionEnd>> {
         if self.registration.context.registry.is_draining() {
             return Poll::Ready(Err(CloseReason::from("the broker is shutting down").into()));
         }
@@ -376,10 +381,10 @@ impl<'r, S: Service> Connection<'r, S> {
 
     /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into `read_buffer`.
     /// Returns the number of bytes in `read_buffer`.
-    fn poll_receive(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, End>> {
+    fn poll_receive(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, ConnectionEnd>> {
         if self.received.poll_grow(cx).is_pending() {
             // The broker is short of memory, which is no fault of the peer: no deadline runs.
-            self.registration.stay_in_phase(Phase::Waiting);
+            self.registration.stay_in_phase(ConnectionPhase::Waiting);
             return Poll::Pending;
         }
         let is_short = self.registration.context.buffers.budget.is_short();
@@ -391,9 +396,9 @@ impl<'r, S: Service> Connection<'r, S> {
             // The task waits for the socket now, so the other tasks get to run.
             self.turns_in_a_row = 0;
             if self.received.is_empty() {
-                self.registration.stay_in_phase(Phase::Idle);
+                self.registration.stay_in_phase(ConnectionPhase::Idle);
             } else {
-                self.registration.stay_in_phase(Phase::PartialFrame);
+                self.registration.stay_in_phase(ConnectionPhase::PartialFrame);
                 // The peer's throughput counts from the arrival of the first unhandled byte.
                 let throughput = &self.registration.monitor.throughput;
                 let since = throughput.total_bytes() + 1 - self.received.unhandled().len() as u64;
@@ -405,7 +410,7 @@ impl<'r, S: Service> Connection<'r, S> {
         if n == 0 {
             return Poll::Ready(Err(closed_by_peer()));
         }
-        self.registration.start_phase(Phase::Idle);
+        self.registration.start_phase(ConnectionPhase::Idle);
         self.registration.monitor.throughput.add(n);
         self.registration.context.stats.bytes_in.add(n as u64);
         // The read fills `unfilled` first, so only the bytes beyond `room` are in `read_buffer`.
@@ -421,7 +426,7 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Has the service handle the frames in the receive buffer and then those in `fresh`, and keeps the bytes left over.
-    fn handle_frames(&mut self, fresh: &[u8]) -> Result<TurnResult, End> {
+    fn handle_frames(&mut self, fresh: &[u8]) -> Result<TurnResult, ConnectionEnd> {
         let context = &self.registration.context;
         let outbox = self.outbox.get_or_insert_with(|| context.buffers.take_outbox());
         let is_outbox_full = outbox.is_full();
@@ -449,8 +454,8 @@ impl<'r, S: Service> Connection<'r, S> {
 
     /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the response
     /// comes.
-    async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), End> {
-        self.registration.start_phase(Phase::Waiting);
+    async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), ConnectionEnd> {
+        self.registration.start_phase(ConnectionPhase::Waiting);
         let response = poll_fn(|cx| match response.as_mut().poll(cx) {
             Poll::Ready(response) => Poll::Ready(Some(response)),
             Poll::Pending => {
@@ -458,7 +463,7 @@ impl<'r, S: Service> Connection<'r, S> {
                 let gone = self.socket.poll_gone(cx).map(|()| None);
                 // From now on a close of the peer goes unnoticed, so a deadline has to end the wait.
                 if self.socket.has_peer_finished_sending() {
-                    self.registration.stay_in_phase(Phase::WaitingForFinishedPeer);
+                    self.registration.stay_in_phase(ConnectionPhase::WaitingForFinishedPeer);
                 }
                 gone
             }
@@ -472,7 +477,7 @@ impl<'r, S: Service> Connection<'r, S> {
                 write(self.outbox());
                 self.flush().await?;
                 self.linger().await;
-                Err(End::Refused(reason))
+                Err(ConnectionEnd::Refused(reason))
             }
             Some(LateResponse::None) => Ok(()),
             Some(LateResponse::Close(reason)) => Err(reason.into()),
@@ -494,11 +499,11 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Sends all responses in the outbox. Waits while the peer does not take them.
-    async fn flush(&mut self) -> Result<(), End> {
+    async fn flush(&mut self) -> Result<(), ConnectionEnd> {
         poll_fn(|cx| self.poll_flush(cx)).await
     }
 
-    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), End>> {
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), ConnectionEnd>> {
         let Some(outbox) = &mut self.outbox else { return Poll::Ready(Ok(())) };
         // Nothing is sent: the size of a response counts a body that could not be read.
         if let Some(reason) = outbox.take_failure() {
@@ -513,13 +518,13 @@ impl<'r, S: Service> Connection<'r, S> {
             }
             let LoopContext { cold_reads, stats, .. } = &*registration.context;
             let on_sent = |bytes| {
-                registration.start_phase(Phase::Sending);
+                registration.start_phase(ConnectionPhase::Sending);
                 registration.monitor.throughput.add(bytes);
             };
             let sent = poll_send_outbox(&mut self.socket, outbox, cold_reads.page_cache(), stats, cx, on_sent);
             if sent.is_pending() {
                 outbox.recheck_page_cache();
-                registration.stay_in_phase(Phase::Sending);
+                registration.stay_in_phase(ConnectionPhase::Sending);
                 // Charged only now: most responses leave at once and never touch the shared budget.
                 let held = outbox.encoded_len() + self.socket.unsent_len();
                 registration.charge_responses(&mut self.unsent, &self.received, held);
@@ -556,21 +561,21 @@ impl<'r, S: Service> Connection<'r, S> {
 fn poll_cold_read(
     cold_read: &mut Option<ColdRead>,
     outbox: &mut Outbox,
-    registration: &Registration,
+    registration: &RegistryEntry,
     cx: &mut Context<'_>,
-) -> Poll<Result<(), End>> {
+) -> Poll<Result<(), ConnectionEnd>> {
     let Some(reading) = cold_read else { return Poll::Ready(Ok(())) };
     let Poll::Ready(result) = reading.as_mut().poll(cx) else {
-        registration.stay_in_phase(Phase::Waiting);
+        registration.stay_in_phase(ConnectionPhase::Waiting);
         return Poll::Pending;
     };
     *cold_read = None;
     result?;
     outbox.window_was_read();
-    registration.start_phase(Phase::Sending);
+    registration.start_phase(ConnectionPhase::Sending);
     Poll::Ready(Ok(()))
 }
 
-fn closed_by_peer() -> End {
+fn closed_by_peer() -> ConnectionEnd {
     CloseReason::from("closed by the peer").into()
 }

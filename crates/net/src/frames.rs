@@ -20,7 +20,7 @@ pub struct Frames<'a> {
     is_outbox_full: &'a Cell<bool>,
     max_frame_bytes: u32,
     taken: u64,
-    bad_size: Option<BadSize>,
+    bad_size: Option<BadFrameSize>,
 }
 
 impl<'a> Frames<'a> {
@@ -63,13 +63,18 @@ impl<'a> Frames<'a> {
     }
 
     /// Returns the number of frames that the service has taken, and the numbers of bytes that are left over.
-    pub(crate) fn finish(self) -> Leftover {
-        Leftover { first: self.first.len(), second: self.second.len(), taken: self.taken, bad_size: self.bad_size }
+    pub(crate) fn finish(self) -> UnhandledBytes {
+        UnhandledBytes {
+            first: self.first.len(),
+            second: self.second.len(),
+            taken: self.taken,
+            bad_size: self.bad_size,
+        }
     }
 }
 
 /// The received bytes that the service did not handle in a turn.
-pub(crate) struct Leftover {
+pub(crate) struct UnhandledBytes {
     /// The number of unhandled bytes among those kept from earlier reads.
     pub first: usize,
     /// The number of unhandled bytes of the latest read.
@@ -77,7 +82,7 @@ pub(crate) struct Leftover {
     /// The number of frames that the service took in the turn.
     pub taken: u64,
     /// The invalid size prefix that ended the turn, and after which the connection must close; `None` if all sizes were valid.
-    pub bad_size: Option<BadSize>,
+    pub bad_size: Option<BadFrameSize>,
 }
 
 /// The first three bytes of a TLS handshake: the type of the record, and the first version of TLS. In place of a size prefix,
@@ -86,14 +91,14 @@ const TLS_HANDSHAKE: [u8; 3] = [0x16, 3, 1];
 
 /// The error for a frame whose size prefix no request can have, because it is too small or too large.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct BadSize {
+pub(crate) struct BadFrameSize {
     size: i32,
     max: u32,
 }
 
-impl fmt::Display for BadSize {
+impl fmt::Display for BadFrameSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let BadSize { size, max } = self;
+        let BadFrameSize { size, max } = self;
         if size.to_be_bytes().starts_with(&TLS_HANDSHAKE) {
             f.write_str(
                 "the peer uses TLS on this unencrypted listener (in Kafka's clients: security.protocol=PLAINTEXT)",
@@ -104,24 +109,24 @@ impl fmt::Display for BadSize {
     }
 }
 
-impl From<BadSize> for CloseReason {
-    fn from(bad: BadSize) -> CloseReason {
+impl From<BadFrameSize> for CloseReason {
+    fn from(bad: BadFrameSize) -> CloseReason {
         bad.to_string().into()
     }
 }
 
 /// Returns the length of the frame at the start of `bytes`, its prefix included; `None` while the prefix is incomplete.
-pub(crate) fn frame_len(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>, BadSize> {
+pub(crate) fn frame_len(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>, BadFrameSize> {
     let Some(prefix) = bytes.first_chunk::<PREFIX_LEN>() else { return Ok(None) };
     let size = i32::from_be_bytes(*prefix);
     if size < FRAME_LEN_MIN || size as u32 > max_frame_bytes {
-        return Err(BadSize { size, max: max_frame_bytes });
+        return Err(BadFrameSize { size, max: max_frame_bytes });
     }
     Ok(Some(PREFIX_LEN + size as usize))
 }
 
 /// Returns the length of the frame at the start of `bytes`, its prefix included; `None` while the frame is incomplete.
-pub(crate) fn split(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>, BadSize> {
+pub(crate) fn split(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>, BadFrameSize> {
     Ok(frame_len(bytes, max_frame_bytes)?.filter(|&len| len <= bytes.len()))
 }
 
@@ -129,7 +134,7 @@ pub(crate) fn split(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>,
 mod tests {
     use super::*;
 
-    fn take(bytes: &[u8]) -> (Vec<Vec<u8>>, Leftover) {
+    fn take(bytes: &[u8]) -> (Vec<Vec<u8>>, UnhandledBytes) {
         let is_outbox_full = Cell::new(false);
         let mut frames = Frames::new(&[], bytes, &is_outbox_full, 100);
         let mut taken = Vec::new();

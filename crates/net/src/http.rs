@@ -120,14 +120,14 @@ impl Drop for HttpServer {
 
 /// The present step of an HTTP connection, with the time at which it began if the peer has to act.
 #[derive(Clone, Copy)]
-enum Step {
+enum HttpPhase {
     ReceiveRequest(Instant),
     MakeResponse,
     SendResponse(Instant),
 }
 
 struct OpenConnection {
-    step: Arc<Mutex<Step>>,
+    step: Arc<Mutex<HttpPhase>>,
     task: JoinHandle<()>,
 }
 
@@ -136,10 +136,10 @@ impl OpenConnection {
     /// another one.
     fn is_slow(&self) -> bool {
         match *self.step.lock().unwrap_or_else(PoisonError::into_inner) {
-            Step::ReceiveRequest(since) => since.elapsed() >= SLOW_REQUEST_AFTER,
+            HttpPhase::ReceiveRequest(since) => since.elapsed() >= SLOW_REQUEST_AFTER,
             // The time is the server's, not the peer's.
-            Step::MakeResponse => false,
-            Step::SendResponse(since) => since.elapsed() >= SLOW_RESPONSE_AFTER,
+            HttpPhase::MakeResponse => false,
+            HttpPhase::SendResponse(since) => since.elapsed() >= SLOW_RESPONSE_AFTER,
         }
     }
 }
@@ -166,7 +166,7 @@ async fn accept_forever(listener: tokio::net::TcpListener, handler: Handler) {
             Ok((stream, peer)) => {
                 make_room(&mut open).await;
                 let (handler, large) = (Arc::clone(&handler), Arc::clone(&large));
-                let step = Arc::new(Mutex::new(Step::ReceiveRequest(Instant::now())));
+                let step = Arc::new(Mutex::new(HttpPhase::ReceiveRequest(Instant::now())));
                 let step_of_task = Arc::clone(&step);
                 let task = tokio::spawn(async move {
                     if let Err(error) = serve(stream, &handler, &large, &step_of_task).await {
@@ -185,11 +185,11 @@ async fn accept_forever(listener: tokio::net::TcpListener, handler: Handler) {
 
 /// Reads one HTTP request and sends its response. `large` limits the number of large responses at one time; `step` is updated for
 /// [`make_room`].
-async fn serve(mut stream: TcpStream, handler: &Handler, large: &Semaphore, step: &Mutex<Step>) -> io::Result<()> {
+async fn serve(mut stream: TcpStream, handler: &Handler, large: &Semaphore, step: &Mutex<HttpPhase>) -> io::Result<()> {
     let enter = |next| *step.lock().unwrap_or_else(PoisonError::into_inner) = next;
     let mut head = Vec::new();
     let request = timeout(READ_DEADLINE, read(&mut stream, &mut head)).await.map_err(|_| io::ErrorKind::TimedOut)??;
-    enter(Step::MakeResponse);
+    enter(HttpPhase::MakeResponse);
     let (mut response, with_body) = match request {
         Request::Get { path } => (handler(path).await, true),
         Request::Head { path } => (handler(path).await, false),
@@ -202,7 +202,7 @@ async fn serve(mut stream: TcpStream, handler: &Handler, large: &Semaphore, step
     if matches!(permit, Some(Err(_))) {
         response = HttpResponse::text(503, "too many large responses are being sent; try again\n");
     }
-    enter(Step::SendResponse(Instant::now()));
+    enter(HttpPhase::SendResponse(Instant::now()));
     timeout(WRITE_DEADLINE, write(&mut stream, &response, with_body)).await.map_err(|_| io::ErrorKind::TimedOut)?
 }
 

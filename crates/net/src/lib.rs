@@ -2,15 +2,22 @@
 //!
 //! # Structure
 //!
-//! [`Server::start`] runs one thread per event loop (`event_loop`), each with a single-threaded runtime whose tasks never leave
-//! it. Event loop 0 accepts connections (`listener`), and `placement` chooses the event loop that serves each. From then on one
-//! task per connection (`connection`) takes *turns*: one read, [`Service::turn`] over the complete frames, and one send. Work
-//! that would block an event loop runs on other threads ([`BlockingPool`]).
+//! [`Server::start`] runs one thread per event loop, each with a single-threaded runtime whose tasks never leave it.
+//! Event loop 0 accepts connections and chooses the event loop that serves each. From then on one task per connection
+//! takes *turns*: one read, [`Service::turn`] over the complete frames, and one send. Work that would block an event
+//! loop runs on other threads ([`BlockingPool`]).
 //!
-//! `plain_stream` alone calls the socket of a client, `tls_stream` encrypts what passes through it, `socket` decides when, and
-//! `send` walks through an [`Outbox`].
-//!
-//! [`outgoing`] has the other direction: connections that this process opens, for the client library and between nodes.
+//! | folder | holds |
+//! |---|---|
+//! | `server` | the start and the end of the event loops |
+//! | `listener` | listening sockets, and the choice of the event loop for a new connection |
+//! | `admission` | the limits on the number and the rate of connections |
+//! | `connection` | the task of one connection: its turns, its deadlines, the sending of its responses |
+//! | `socket` | the system calls on a client's socket, with or without TLS |
+//! | `outbox` | the responses that wait to be sent |
+//! | `memory` | the memory budget, and the buffers that are charged to it |
+//! | [`outgoing`] | connections that this process opens, for the client library and between nodes |
+//! | [`http`] | the server for metrics and health checks |
 //!
 //! # Memory
 //!
@@ -23,7 +30,7 @@
 //!
 //! * In steady state a request costs `epoll_wait`, `recv` and `send` (with `sendfile` for large bodies), and neither a futex nor
 //!   an eventfd nor a timer. A peer that sends ahead is read without `epoll_wait` (`read_predictor`). One periodic sweep per
-//!   event loop checks all deadlines (`registry`).
+//!   event loop checks all deadlines (`deadlines`).
 //! * Responses leave in the order of their requests. The service gets a frame only after the responses to earlier frames are in
 //!   the outbox.
 //! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write per batch.

@@ -19,9 +19,9 @@ use tokio::io::unix::AsyncFd;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use crate::admission::connection_counts::{AcceptedConnection, Connections};
-use crate::listener::congestion_control::Congestion;
-use crate::listener::loop_placement::Placement;
+use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
+use crate::listener::congestion_control::CongestionControl;
+use crate::listener::loop_placement::LoopPlacement;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.
@@ -92,7 +92,7 @@ impl From<TcpListener> for Listener {
 pub(crate) struct PreparedListener {
     listener: TcpListener,
     tls: Option<Arc<tls::Listener>>,
-    congestion: Congestion,
+    congestion: CongestionControl,
 }
 
 impl PreparedListener {
@@ -104,7 +104,7 @@ impl PreparedListener {
         // The responses of a turn leave in one send, so Nagle's algorithm could only delay them.
         socket.set_tcp_nodelay(true)?;
         socket.set_keepalive(true)?;
-        let congestion = Congestion::prepare(&listener);
+        let congestion = CongestionControl::prepare(&listener);
         Ok(PreparedListener { listener, tls, congestion })
     }
 }
@@ -118,7 +118,6 @@ pub(crate) struct AdmissionRules {
 }
 
 impl AdmissionRules {
-    /// Returns the rules of `service`.
     pub fn of<S: Service>(service: Arc<S>) -> AdmissionRules {
         let limits = Arc::clone(&service);
         AdmissionRules {
@@ -131,7 +130,7 @@ impl AdmissionRules {
 /// Starts to accept connections on the event loop of this thread. Aborting the returned tasks closes the listeners.
 pub(crate) fn accept_on(
     listeners: Vec<PreparedListener>,
-    placement: Placement,
+    placement: LoopPlacement,
     rules: AdmissionRules,
 ) -> Vec<AbortHandle> {
     let (rules, connections) = (Rc::new(rules), Arc::default());
@@ -146,7 +145,7 @@ pub(crate) fn accept_on(
 }
 
 /// Measures the load of the event loops once a second, so that the load is known when the next connection comes.
-async fn sample_forever(placement: Rc<RefCell<Placement>>) {
+async fn sample_forever(placement: Rc<RefCell<LoopPlacement>>) {
     let mut ticks = tokio::time::interval(Duration::from_secs(1));
     loop {
         let now = ticks.tick().await;
@@ -164,9 +163,9 @@ fn register(listener: TcpListener) -> io::Result<AsyncFd<TcpListener>> {
 struct Acceptor {
     index: usize,
     tls: Option<Arc<tls::Listener>>,
-    congestion: Congestion,
-    placement: Rc<RefCell<Placement>>,
-    connections: Arc<Connections>,
+    congestion: CongestionControl,
+    placement: Rc<RefCell<LoopPlacement>>,
+    connections: Arc<ConnectionCounter>,
     rules: Rc<AdmissionRules>,
 }
 

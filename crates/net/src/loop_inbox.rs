@@ -12,17 +12,17 @@ use crate::admission::connection_counts::AcceptedConnection;
 
 thread_local! {
     /// The inbox of the event loop that runs on this thread.
-    static CURRENT: RefCell<Option<Arc<Inbox>>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<Arc<LoopInbox>>> = const { RefCell::new(None) };
 }
 
 /// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message after that
 /// wakes the event loop.
 #[derive(Debug, Default)]
-pub(crate) struct Inbox(Mutex<Queue>);
+pub(crate) struct LoopInbox(Mutex<InboxState>);
 
 #[derive(Debug, Default)]
-struct Queue {
-    messages: Messages,
+struct InboxState {
+    messages: InboxMessages,
     /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need not wake
     /// it.
     is_loop_woken: bool,
@@ -32,14 +32,13 @@ struct Queue {
 
 /// The messages from other threads that an event loop takes from its inbox at once.
 #[derive(Default)]
-pub(crate) struct Messages {
+pub(crate) struct InboxMessages {
     /// The tasks of the event loop that other threads want to wake.
     pub wakes: Vec<Waker>,
-    /// New connections for the event loop to serve.
     pub connections: Vec<AcceptedConnection>,
     /// A function that starts accepting connections on the event loop.
     pub start_accepting: Option<StartAccepting>,
-    pub shutdown: Option<Shutdown>,
+    pub shutdown: Option<ShutdownMode>,
     /// The senders of pings, to answer at once, which shows that the event loop still runs.
     pub pings: Vec<oneshot::Sender<()>>,
 }
@@ -49,21 +48,21 @@ pub(crate) type StartAccepting = Box<dyn FnOnce() -> Vec<AbortHandle> + Send>;
 
 /// The way in which an event loop ends. A later message replaces an earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shutdown {
+pub(crate) enum ShutdownMode {
     /// Connections close after their pending responses are sent.
     Drain,
     /// All connections close at once, without their pending responses.
     Now,
 }
 
-impl Inbox {
+impl LoopInbox {
     /// Returns the inbox of the event loop on this thread; `None` on other threads.
-    pub fn current() -> Option<Arc<Inbox>> {
+    pub fn current() -> Option<Arc<LoopInbox>> {
         CURRENT.with_borrow(Clone::clone)
     }
 
     /// Makes this the inbox of the event loop on this thread.
-    pub fn install(self: &Arc<Inbox>) {
+    pub fn install(self: &Arc<LoopInbox>) {
         CURRENT.set(Some(Arc::clone(self)));
     }
 
@@ -84,13 +83,13 @@ impl Inbox {
 
     /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still wait in
     /// the queue.
-    pub fn post(&self, add: impl FnOnce(&mut Messages)) {
+    pub fn post(&self, add: impl FnOnce(&mut InboxMessages)) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if queue.is_closed {
             drop(queue);
             // The message is dropped, which closes a new connection and tells the sender of a ping that the loop has
             // ended.
-            add(&mut Messages::default());
+            add(&mut InboxMessages::default());
             return;
         }
         add(&mut queue.messages);
@@ -108,7 +107,7 @@ impl Inbox {
 
     /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its vectors is
     /// used again.
-    pub fn poll_take(&self, cx: &Context<'_>, messages: &mut Messages) -> Poll<()> {
+    pub fn poll_take(&self, cx: &Context<'_>, messages: &mut InboxMessages) -> Poll<()> {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !queue.is_loop_woken {
             // Stored under the lock under which `post` sets the flag, so no message slips in between.
@@ -123,7 +122,7 @@ impl Inbox {
     }
 }
 
-impl fmt::Debug for Messages {
+impl fmt::Debug for InboxMessages {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Messages").field("shutdown", &self.shutdown).finish_non_exhaustive()
     }

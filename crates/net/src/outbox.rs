@@ -33,7 +33,7 @@ pub struct Outbox {
     encoded: Vec<u8>,
     /// The number of bytes at the start of `encoded` that are sent already.
     sent: usize,
-    bodies: VecDeque<FileBody>,
+    bodies: VecDeque<ResponseFileRange>,
     /// The number of bytes at the start of the first file range that are known to be in the page cache.
     cached: u32,
     /// The number of bytes that were missing from the page cache when the start of the next file range to send was last checked.
@@ -45,7 +45,7 @@ pub struct Outbox {
     /// The places in the encoded response that is being added where its file ranges belong; empty otherwise.
     new_cuts: Vec<Cut>,
     /// The file ranges of the response that is being added; empty otherwise.
-    new_bodies: Vec<FileBody>,
+    new_bodies: Vec<ResponseFileRange>,
     is_full: Rc<Cell<bool>>,
     failure: Option<CloseReason>,
     /// The time after the responses in which no request of the connection is read; zero if the client need not pause.
@@ -56,7 +56,7 @@ pub struct Outbox {
 
 /// A file range that is part of a response. It is sent before the encoded byte at the index `at`.
 #[derive(Clone)]
-struct FileBody {
+struct ResponseFileRange {
     at: usize,
     slice: FileSlice,
     /// `true` if the range was missing from the page cache when it was to be copied, so that it must be read from the disk.
@@ -64,7 +64,7 @@ struct FileBody {
 }
 
 /// The next part of the responses to send: bytes in memory or a file range.
-pub(crate) enum Segment<'a> {
+pub(crate) enum OutboxPart<'a> {
     /// Encoded bytes that lie in memory. If a file range follows them, `is_before_file` is `true`, and both may share a packet.
     Bytes { bytes: &'a [u8], is_before_file: bool },
     /// The part of a file range that is not sent yet.
@@ -164,23 +164,23 @@ impl Outbox {
     }
 
     /// Returns the next part of the responses to send; `None` when all are sent.
-    pub(crate) fn segment(&self) -> Option<Segment<'_>> {
+    pub(crate) fn segment(&self) -> Option<OutboxPart<'_>> {
         match self.bodies.front() {
-            Some(body) if body.at == self.sent => Some(Segment::File(&body.slice)),
-            Some(body) => Some(Segment::Bytes { bytes: &self.encoded[self.sent..body.at], is_before_file: true }),
+            Some(body) if body.at == self.sent => Some(OutboxPart::File(&body.slice)),
+            Some(body) => Some(OutboxPart::Bytes { bytes: &self.encoded[self.sent..body.at], is_before_file: true }),
             None if self.sent < self.encoded.len() => {
-                Some(Segment::Bytes { bytes: &self.encoded[self.sent..], is_before_file: false })
+                Some(OutboxPart::Bytes { bytes: &self.encoded[self.sent..], is_before_file: false })
             }
             None => None,
         }
     }
 
-    /// Records that `n` bytes of the current [`Segment::Bytes`] were sent.
+    /// Records that `n` bytes of the current [`OutboxPart::Bytes`] were sent.
     pub(crate) fn advance_bytes(&mut self, n: usize) {
         self.sent += n;
     }
 
-    /// Records that `n` bytes of the current [`Segment::File`] were sent.
+    /// Records that `n` bytes of the current [`OutboxPart::File`] were sent.
     pub(crate) fn advance_file(&mut self, n: u32) {
         let slice = &mut self.bodies.front_mut().expect("a file segment was sent").slice;
         slice.position += u64::from(n);
@@ -197,7 +197,7 @@ impl Outbox {
     /// Returns whether the next file range must be read from the disk before it can be sent. Asks the kernel once for each part
     /// of at most `WINDOW_BYTES`.
     pub(crate) fn needs_disk_read(&mut self, page_cache: &PageCacheProbe) -> bool {
-        let Some(FileBody { slice, .. }) = self.bodies.front() else { return false };
+        let Some(ResponseFileRange { slice, .. }) = self.bodies.front() else { return false };
         let window = slice.len.min(WINDOW_BYTES);
         if self.cached == 0 {
             self.missing = page_cache.missing_bytes(&slice.file, slice.position, window);
@@ -231,7 +231,7 @@ impl Outbox {
     /// Returns the next part of the file range to send, at most [`WINDOW_BYTES`] long; `None` when encoded bytes come first or
     /// nothing is left.
     pub(crate) fn window(&self) -> Option<FileSlice> {
-        let Some(Segment::File(slice)) = self.segment() else { return None };
+        let Some(OutboxPart::File(slice)) = self.segment() else { return None };
         Some(FileSlice { len: slice.len.min(WINDOW_BYTES), ..slice.clone() })
     }
 
@@ -262,7 +262,7 @@ impl Outbox {
             let slice = files.next().expect("every cut has its file");
             assert_eq!(cut.len, slice.len as usize, "a file is as long as its cut");
             if cut.len > 0 {
-                self.new_bodies.push(FileBody { at: cut.at, slice, is_cold: false });
+                self.new_bodies.push(ResponseFileRange { at: cut.at, slice, is_cold: false });
             }
         }
         assert!(files.next().is_none(), "every file has its cut");
@@ -275,7 +275,7 @@ impl Outbox {
     /// buffer is needed.
     fn insert_new_bodies(&mut self) {
         let mut from_end = self.encoded.len();
-        let copied: usize = self.new_bodies.iter().filter(|body| body.is_copied()).map(FileBody::len).sum();
+        let copied: usize = self.new_bodies.iter().filter(|body| body.is_copied()).map(ResponseFileRange::len).sum();
         self.encoded.resize(from_end + copied, 0);
         let mut to_end = self.encoded.len();
         for body in self.new_bodies.iter_mut().rev() {
@@ -313,7 +313,7 @@ impl Outbox {
     }
 }
 
-impl FileBody {
+impl ResponseFileRange {
     fn len(&self) -> usize {
         self.slice.len as usize
     }

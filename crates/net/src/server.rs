@@ -7,12 +7,12 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::connection::cold_reads::ColdReads;
-use crate::listener::loop_placement::Placement;
+use crate::connection::cold_reads::ColdReadPool;
+use crate::listener::loop_placement::LoopPlacement;
 use crate::listener::{AdmissionRules, Listener, PreparedListener, accept_on};
-use crate::loop_inbox::Shutdown;
-use crate::memory::budget::Budget;
-use crate::server::event_loop::{self, LoopHandle};
+use crate::loop_inbox::ShutdownMode;
+use crate::memory::budget::MemoryBudget;
+use crate::server::event_loop::LoopHandle;
 use crate::{Config, LoopObserver, LoopStats, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends pending
@@ -33,8 +33,8 @@ impl Server {
         assert!(config.loops > 0, "at least one event loop");
         let local_addrs = listeners.iter().map(|listener| listener.socket.local_addr()).collect::<io::Result<_>>()?;
         let listeners = listeners.into_iter().map(PreparedListener::new).collect::<io::Result<Vec<_>>>()?;
-        let budget = Arc::new(Budget::new(config.budget_bytes));
-        let cold_reads = Arc::new(ColdReads::new()?);
+        let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
+        let cold_reads = Arc::new(ColdReadPool::new()?);
         let config = Arc::new(config);
         // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
         let mut server = Server { loops: Vec::new(), local_addrs };
@@ -43,7 +43,8 @@ impl Server {
             server.loops.push(event_loop::spawn(index, config, budget, cold_reads, Arc::clone(&service))?);
         }
         // Accepting starts last, when every loop can take connections.
-        let placement = Placement::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
+        let placement =
+            LoopPlacement::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
         let start_accepting = Box::new(move || accept_on(listeners, placement, AdmissionRules::of(service)));
         server.loops[0].inbox.post(|messages| messages.start_accepting = Some(start_accepting));
         Ok(server)
@@ -72,10 +73,10 @@ impl Server {
     /// Stops accepting connections, sends pending responses for at most [`Config::drain`], closes all connections and joins the
     /// threads.
     pub fn shutdown(mut self) {
-        self.end(Shutdown::Drain);
+        self.end(ShutdownMode::Drain);
     }
 
-    fn end(&mut self, shutdown: Shutdown) {
+    fn end(&mut self, shutdown: ShutdownMode) {
         // All loops are told before any is joined, so that they drain at the same time.
         for one in &self.loops {
             one.inbox.post(|messages| messages.shutdown = Some(shutdown));
@@ -90,6 +91,6 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        self.end(Shutdown::Now);
+        self.end(ShutdownMode::Now);
     }
 }

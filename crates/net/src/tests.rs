@@ -36,7 +36,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// (position, length); the response has these bytes of the file, each range between `<` and `>`.
 #[derive(Default)]
 struct TestService {
-    gate: Arc<Gate>,
+    gate: Arc<ResponseGate>,
     file: Option<Arc<host::File>>,
     limits: Arc<ConnectionLimits>,
 }
@@ -101,7 +101,7 @@ impl TestService {
 
 /// An event that parked requests of a test wait for. The command `o` triggers it.
 #[derive(Default)]
-struct Gate {
+struct ResponseGate {
     /// `true` once the gate is open, and the wakers of the requests that wait for it.
     state: Mutex<(bool, Vec<Wake>)>,
     /// The number of requests that have waited for the gate so far.
@@ -112,13 +112,13 @@ struct Gate {
 
 /// The future response to a request that waits for the gate: an echo of its frame.
 struct GatedEcho {
-    gate: Arc<Gate>,
+    gate: Arc<ResponseGate>,
     frame: Vec<u8>,
     is_counted: bool,
 }
 
-impl Gate {
-    fn wait(self: &Arc<Gate>, frame: Vec<u8>) -> GatedEcho {
+impl ResponseGate {
+    fn wait(self: &Arc<ResponseGate>, frame: Vec<u8>) -> GatedEcho {
         GatedEcho { gate: Arc::clone(self), frame, is_counted: false }
     }
 
@@ -153,29 +153,29 @@ impl Drop for GatedEcho {
     }
 }
 
-struct Fixture {
+struct TestServer {
     server: Server,
-    gate: Arc<Gate>,
+    gate: Arc<ResponseGate>,
 }
 
-impl Fixture {
-    fn new(config: Config) -> Fixture {
-        Fixture::serving(config, TestService::default())
+impl TestServer {
+    fn new(config: Config) -> TestServer {
+        TestServer::serving(config, TestService::default())
     }
 
-    fn serving(config: Config, service: TestService) -> Fixture {
+    fn serving(config: Config, service: TestService) -> TestServer {
         let gate = Arc::clone(&service.gate);
         let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
-        Fixture { server: Server::start(config, vec![listener.into()], Arc::new(service)).unwrap(), gate }
+        TestServer { server: Server::start(config, vec![listener.into()], Arc::new(service)).unwrap(), gate }
     }
 
     /// Starts a server whose command `f` reads a file of these bytes. The returned directory must outlive the fixture.
-    fn with_file(config: Config, bytes: &[u8]) -> (Fixture, tempfile::TempDir) {
+    fn with_file(config: Config, bytes: &[u8]) -> (TestServer, tempfile::TempDir) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("log");
         Disk::real().write_atomic(&path, bytes).unwrap();
         let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
-        (Fixture::serving(config, TestService { file, ..TestService::default() }), dir)
+        (TestServer::serving(config, TestService { file, ..TestService::default() }), dir)
     }
 
     fn connect(&self) -> TcpStream {

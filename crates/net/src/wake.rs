@@ -7,20 +7,20 @@
 use std::sync::Arc;
 use std::task::{Context, Waker};
 
-use crate::loop_inbox::Inbox;
+use crate::loop_inbox::LoopInbox;
 
 /// A waker that remembers the event loop of its task, so that another thread wakes the task through the loop's inbox.
 #[derive(Debug)]
 pub struct Wake {
     waker: Waker,
     /// The inbox of the task's event loop; `None` when the task runs elsewhere.
-    inbox: Option<Arc<Inbox>>,
+    inbox: Option<Arc<LoopInbox>>,
 }
 
 impl Wake {
     /// Creates a waker for the task that is being polled with `cx`. On a thread without an event loop it acts as the plain waker.
     pub fn of(cx: &Context<'_>) -> Wake {
-        Wake { waker: cx.waker().clone(), inbox: Inbox::current() }
+        Wake { waker: cx.waker().clone(), inbox: LoopInbox::current() }
     }
 
     /// Returns whether this waker wakes the task that is being polled with `cx`.

@@ -11,9 +11,9 @@ use std::time::Duration;
 use ottla_net::{Config, Frames, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind};
 
 /// A service for tests that takes all request frames and responds to none.
-struct Silent;
+struct SilentService;
 
-impl Service for Silent {
+impl Service for SilentService {
     type Session = ();
 
     fn connect(&self, _: Peer) {}
@@ -46,7 +46,7 @@ fn until(server: &Server, condition: impl Fn(&LoopStats) -> bool) {
 fn idle_peers_and_peers_that_declare_large_frames_cost_little() {
     let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
     let config = Config { idle: Duration::from_secs(3600), ..Config::default() };
-    let server = Server::start(config, vec![listener.into()], Arc::new(Silent)).unwrap();
+    let server = Server::start(config, vec![listener.into()], Arc::new(SilentService)).unwrap();
     let before = resident_bytes();
 
     let idle = connect(&server);

@@ -43,11 +43,11 @@ pub enum Login {
 pub struct Client {
     login: Arc<Login>,
     nonce: String,
-    state: State,
+    state: ClientState,
 }
 
 #[derive(Debug)]
-enum State {
+enum ClientState {
     /// The first message was sent, or is about to be.
     First,
     /// The server must prove itself with this signature.
@@ -80,7 +80,7 @@ impl Login {
 impl Client {
     /// Begins an authentication. `nonce` are random bytes.
     pub fn new(login: Arc<Login>, nonce: [u8; NONCE_LEN]) -> Client {
-        Client { login, nonce: STANDARD_NO_PAD.encode(nonce), state: State::First }
+        Client { login, nonce: STANDARD_NO_PAD.encode(nonce), state: ClientState::First }
     }
 
     /// Returns the first message for the server.
@@ -100,21 +100,21 @@ impl Client {
     /// The authentication failed, and the connection must be closed.
     pub fn respond(&mut self, message: &[u8]) -> Result<ClientStep, ClientError> {
         let login = Arc::clone(&self.login);
-        match (std::mem::replace(&mut self.state, State::Done), &*login) {
-            (State::First, Login::Scram { hash, user, password, is_delegated }) => {
+        match (std::mem::replace(&mut self.state, ClientState::Done), &*login) {
+            (ClientState::First, Login::Scram { hash, user, password, is_delegated }) => {
                 let bare = scram::first_bare(user, &self.nonce, *is_delegated);
                 let (last, expected) = scram::finish(*hash, password, (&bare, &self.nonce), message)?;
-                self.state = State::Signature(expected);
+                self.state = ClientState::Signature(expected);
                 Ok(ClientStep::Send(last))
             }
-            (State::First, Login::Plain { .. } | Login::Token(_)) if message.is_empty() => Ok(ClientStep::Done),
-            (State::First, Login::Token(_)) => {
-                self.state = State::Refused(String::from_utf8_lossy(message).into_owned());
+            (ClientState::First, Login::Plain { .. } | Login::Token(_)) if message.is_empty() => Ok(ClientStep::Done),
+            (ClientState::First, Login::Token(_)) => {
+                self.state = ClientState::Refused(String::from_utf8_lossy(message).into_owned());
                 Ok(ClientStep::Send(SEPARATOR.to_string().into_bytes()))
             }
-            (State::Signature(expected), _) => scram::check_server(message, &expected).map(|()| ClientStep::Done),
-            (State::Refused(text), _) => Err(ClientError::Refused(text)),
-            (State::First | State::Done, _) => Err(ClientError::Malformed),
+            (ClientState::Signature(expected), _) => scram::check_server(message, &expected).map(|()| ClientStep::Done),
+            (ClientState::Refused(text), _) => Err(ClientError::Refused(text)),
+            (ClientState::First | ClientState::Done, _) => Err(ClientError::Malformed),
         }
     }
 }

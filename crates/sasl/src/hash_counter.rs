@@ -12,7 +12,6 @@ pub fn iterations() -> u64 {
     ITERATIONS.get()
 }
 
-/// Adds `iterations` that the caller computes.
 pub(crate) fn add(iterations: u64) {
     ITERATIONS.set(ITERATIONS.get() + iterations);
 }

@@ -11,7 +11,9 @@
 //! |---|---|---|
 //! | PLAIN (RFC 4616) | the password, by sending it | [`PlainUsers`]: digests of the passwords |
 //! | SCRAM-SHA-256, SCRAM-SHA-512 (RFC 5802, RFC 7677) | the password, without sending it | [`ScramCredential`]: keys that don't reveal it |
-//! | OAUTHBEARER (RFC 7628) | a token that somebody else has signed | [`TokenRules`] and the keys of the signer |
+//! | OAUTHBEARER (RFC 7628) | a token that somebody else has signed | [`TokenRules`] and the [`Jwks`] of the identity provider |
+//!
+//! The folders `scram` and `oauthbearer` and the file `plain.rs` have one mechanism each.
 //!
 //! # Guarantees
 //! - A user who doesn't exist fails at the same step as a wrong password, after the same work and with the same text.
@@ -47,8 +49,8 @@ pub use oauthbearer::jwks::{Jwks, JwksError};
 pub use oauthbearer::jwt::TokenRules;
 pub use password::Password;
 pub use plain::PlainUsers;
-pub use saslprep::{PrepareError, check_text};
-pub use scram::bootstrap_user::{AdditionError, PasswordSource, ScramAddition};
+pub use saslprep::{SaslprepError, check_text};
+pub use scram::bootstrap_user::{BootstrapUserError, PasswordSource, ScramAddition};
 pub use scram::credential::{
     ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, SaltedPassword, ScramAccount, ScramCredential, ScramKeys,
     ScramLook,

@@ -6,7 +6,7 @@
 
 /// The reason why a name or a password isn't taken for a new user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum PrepareError {
+pub enum SaslprepError {
     /// The text has a character that no client may send, such as a control character.
     #[error("it has a character that SASL forbids (RFC 4013), such as a control character")]
     Forbidden,
@@ -22,14 +22,14 @@ pub enum PrepareError {
 }
 
 /// Checks that all clients send the same bytes for `text`, the name or the password of a new user.
-pub fn check_text(text: &str) -> Result<(), PrepareError> {
+pub fn check_text(text: &str) -> Result<(), SaslprepError> {
     if text.is_empty() {
-        return Err(PrepareError::Empty);
+        return Err(SaslprepError::Empty);
     }
     match stringprep::saslprep(text) {
         Ok(prepared) if prepared == text => Ok(()),
-        Ok(_) => Err(PrepareError::Ambiguous),
-        Err(_) => Err(PrepareError::Forbidden),
+        Ok(_) => Err(SaslprepError::Ambiguous),
+        Err(_) => Err(SaslprepError::Forbidden),
     }
 }
 
@@ -44,15 +44,15 @@ mod tests {
             assert_eq!(check_text(text), Ok(()), "{text}");
         }
         for (text, error) in [
-            ("", PrepareError::Empty),
-            ("I\u{ad}X", PrepareError::Ambiguous),
-            ("\u{aa}", PrepareError::Ambiguous),
-            ("\u{2168}", PrepareError::Ambiguous),
-            ("a\u{a0}b", PrepareError::Ambiguous),
-            ("o\u{308}", PrepareError::Ambiguous),
-            ("\u{7}", PrepareError::Forbidden),
-            ("\u{627}1", PrepareError::Forbidden),
-            ("line\n", PrepareError::Forbidden),
+            ("", SaslprepError::Empty),
+            ("I\u{ad}X", SaslprepError::Ambiguous),
+            ("\u{aa}", SaslprepError::Ambiguous),
+            ("\u{2168}", SaslprepError::Ambiguous),
+            ("a\u{a0}b", SaslprepError::Ambiguous),
+            ("o\u{308}", SaslprepError::Ambiguous),
+            ("\u{7}", SaslprepError::Forbidden),
+            ("\u{627}1", SaslprepError::Forbidden),
+            ("line\n", SaslprepError::Forbidden),
         ] {
             assert_eq!(check_text(text), Err(error), "{text:?}");
         }

@@ -9,7 +9,7 @@ use crate::oauthbearer::jwks::Jwks;
 use crate::oauthbearer::jwt::TokenRules;
 use crate::oauthbearer::message::BearerMessage;
 use crate::plain::PlainUsers;
-use crate::scram::server::{Accounts, Challenged};
+use crate::scram::server::{Accounts, AwaitingClientProof};
 use crate::server_error::{Failure, INVALID_TOKEN};
 
 /// The number of random bytes that a server needs for an authentication.
@@ -34,16 +34,16 @@ pub struct Verifier<'v> {
 #[derive(Debug)]
 pub struct Server {
     mechanism: Mechanism,
-    state: State,
+    state: ServerState,
     /// The name that the client claims, once it has sent one.
     claimed: Option<String>,
 }
 
 #[derive(Debug)]
-enum State {
+enum ServerState {
     /// The server waits for the first message, and has this random text for it.
     First(String),
-    Scram(Box<Challenged>),
+    Scram(Box<AwaitingClientProof>),
     /// The client got the refusal of its token, and has to acknowledge it.
     RefusedToken(TokenError),
     Ended,
@@ -77,7 +77,7 @@ pub struct Proved {
 impl Server {
     /// Begins an authentication. `nonce` are random bytes.
     pub fn new(mechanism: Mechanism, nonce: [u8; NONCE_LEN]) -> Server {
-        Server { mechanism, state: State::First(STANDARD_NO_PAD.encode(nonce)), claimed: None }
+        Server { mechanism, state: ServerState::First(STANDARD_NO_PAD.encode(nonce)), claimed: None }
     }
 
     /// Returns the mechanism of the authentication.
@@ -93,7 +93,7 @@ impl Server {
     /// Returns the token in the client's first message by OAUTHBEARER; `None` for other messages and mechanisms. So the caller can get
     /// the key that has signed it.
     pub fn token<'m>(&self, message: &'m [u8]) -> Option<&'m str> {
-        let is_first = matches!((&self.state, self.mechanism), (State::First(_), Mechanism::OauthBearer));
+        let is_first = matches!((&self.state, self.mechanism), (ServerState::First(_), Mechanism::OauthBearer));
         is_first.then(|| BearerMessage::parse(message).ok().map(|first| first.token)).flatten()
     }
 
@@ -111,25 +111,25 @@ impl Server {
 
     fn step(&mut self, message: &[u8], verifier: &Verifier<'_>) -> Result<ServerStep, Failure> {
         // The state is `Ended` unless a step sets another, so no error leaves a second attempt.
-        match (std::mem::replace(&mut self.state, State::Ended), self.mechanism) {
-            (State::First(_), Mechanism::Plain) => {
+        match (std::mem::replace(&mut self.state, ServerState::Ended), self.mechanism) {
+            (ServerState::First(_), Mechanism::Plain) => {
                 let user = verifier.plain.check(message)?;
                 Ok(ServerStep::Done(Proved { user, is_delegated: false, message: Vec::new(), expires_ms: None }))
             }
-            (State::First(nonce), Mechanism::Scram(hash)) => {
-                let (challenged, challenge) = Challenged::new(hash, message, &nonce, verifier.accounts)?;
+            (ServerState::First(nonce), Mechanism::Scram(hash)) => {
+                let (challenged, challenge) = AwaitingClientProof::new(hash, message, &nonce, verifier.accounts)?;
                 self.claimed = Some(challenged.name.clone());
-                self.state = State::Scram(Box::new(challenged));
+                self.state = ServerState::Scram(Box::new(challenged));
                 Ok(ServerStep::Continue(challenge))
             }
-            (State::First(_), Mechanism::OauthBearer) => self.check_token(message, verifier),
-            (State::Scram(challenged), _) => {
+            (ServerState::First(_), Mechanism::OauthBearer) => self.check_token(message, verifier),
+            (ServerState::Scram(challenged), _) => {
                 let is_delegated = challenged.is_delegated;
                 let (user, message) = challenged.finish(message)?;
                 Ok(ServerStep::Done(Proved { user, is_delegated, message, expires_ms: None }))
             }
-            (State::RefusedToken(error), _) => Err(Failure::Token(error)),
-            (State::Ended, _) => Err(Failure::Ended),
+            (ServerState::RefusedToken(error), _) => Err(Failure::Token(error)),
+            (ServerState::Ended, _) => Err(Failure::Ended),
         }
     }
 
@@ -150,7 +150,7 @@ impl Server {
             Err(error) => {
                 self.claimed = verifier.tokens.and_then(|rules| rules.claimed_user(token));
                 // The failure comes only after the client has acknowledged the refusal (RFC 7628, section 3.2.3).
-                self.state = State::RefusedToken(error.clone());
+                self.state = ServerState::RefusedToken(error.clone());
                 Ok(ServerStep::Refuse(INVALID_TOKEN.as_bytes().to_vec(), error))
             }
         }

@@ -29,7 +29,7 @@ use time::OffsetDateTime;
 use crate::certificate::{Certificate, Name};
 use crate::secret::Secret;
 use crate::settings::Settings;
-use crate::store_formats::entries::Passwords;
+use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::pem;
 use crate::store_formats::store_error::StoreError;
 
@@ -217,7 +217,8 @@ impl Authority {
     /// The name is that of nodes or of invitations. Case doesn't count, because rules for principals may change it.
     pub fn new_client(&self, name: &str, valid_days: u32, now_ms: i64) -> Result<ClientCertificate, AuthorityError> {
         if [SERVER_SUBJECT, INVITATION_SUBJECT].iter().any(|reserved| reserved.eq_ignore_ascii_case(name)) {
-            let reason = "nodes have this name, so the client would have their rights; choose another one".to_owned();
+            let reason =
+                "nodes have this name, so the client would have their permissions; choose another one".to_owned();
             return Err(AuthorityError::Name { name: name.to_owned(), reason });
         }
         let mut params = params(name, &[])?;
@@ -353,7 +354,7 @@ pub(crate) fn to_pem(key: &KeyPair, certificate: &Certificate) -> Secret {
 
 /// Reads the certificate and the private key from a file that [`to_pem`] wrote.
 pub(crate) fn read_identity(bytes: &[u8]) -> Result<(Certificate, KeyPair), StoreError> {
-    let contents = pem::read(bytes, Passwords::default())?;
+    let contents = pem::read(bytes, StorePasswords::default())?;
     let certificate = contents.certificates.first().ok_or(StoreError::NoCertificateForKey)?;
     let key = match contents.keys.first().map(|entry| &entry.key) {
         Some(PrivateKeyDer::Pkcs8(key)) => KeyPair::try_from(key).map_err(|_| StoreError::UnsupportedKey)?,

@@ -47,8 +47,8 @@ pub struct Certificate {
     /// `true` if the certificate is marked as that of an authority (`CA:TRUE`).
     pub is_authority: bool,
     pub(crate) der: CertificateDer<'static>,
-    pub(crate) usage: Usage,
-    pub(crate) signed: Signed,
+    pub(crate) usage: UsageLimits,
+    pub(crate) signed: IssuerSignature,
     /// The encoded distinguished name of the certificate's owner.
     pub(crate) subject_der: Vec<u8>,
     /// The encoded distinguished name of the authority that signed the certificate: the `subject_der` of the next one in the
@@ -60,9 +60,9 @@ pub struct Certificate {
 
 /// The limits that the extensions of a certificate set on its use.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Usage {
+pub(crate) struct UsageLimits {
     /// The purposes that the certificate names (`extendedKeyUsage`); `None` if it has no such limit.
-    purposes: Option<Vec<Purpose>>,
+    purposes: Option<Vec<PeerRole>>,
     /// `false` if the certificate has a `keyUsage` without `keyCertSign`.
     has_certificate_signing: bool,
     /// `false` if the certificate has a `keyUsage` without `digitalSignature`.
@@ -75,14 +75,14 @@ pub(crate) struct Usage {
 
 /// The side of a connection that presents a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum PeerRole {
     Server,
     Client,
 }
 
 /// The signature of a certificate's issuer, with the bytes that it covers.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Signed {
+pub(crate) struct IssuerSignature {
     pub(crate) body: Vec<u8>,
     /// The encoded identifier of the algorithm, with its parameters.
     pub(crate) algorithm: Vec<u8>,
@@ -105,7 +105,6 @@ pub enum Name {
 pub struct Fingerprint(pub [u8; 32]);
 
 impl Certificate {
-    /// Parses a certificate that is encoded in DER.
     pub(crate) fn parse(der: &[u8]) -> Result<Certificate, Malformed> {
         let (_, parsed) = X509Certificate::from_der(der).map_err(|_| Malformed)?;
         let names = parsed.subject_alternative_name()?.map(|names| &names.value.general_names);
@@ -121,8 +120,8 @@ impl Certificate {
             version,
             is_authority: version == 3 && parsed.basic_constraints()?.is_some_and(|found| found.value.ca),
             der: CertificateDer::from(der.to_vec()),
-            usage: Usage::of(&parsed)?,
-            signed: Signed::of(&parsed)?,
+            usage: UsageLimits::of(&parsed)?,
+            signed: IssuerSignature::of(&parsed)?,
             subject_der: subject.to_vec(),
             issuer_der: issuer.to_vec(),
             public_key: parsed.public_key().raw.to_vec(),
@@ -151,7 +150,7 @@ impl Certificate {
 
     /// Returns whether the certificate is restricted to some purposes, and that of a server is among them.
     pub(crate) fn is_for_servers(&self) -> bool {
-        self.usage.purposes.as_ref().is_some_and(|purposes| purposes.contains(&Purpose::Server))
+        self.usage.purposes.as_ref().is_some_and(|purposes| purposes.contains(&PeerRole::Server))
     }
 
     /// Returns whether the extensions of the certificate allow its key to sign other certificates.
@@ -160,7 +159,7 @@ impl Certificate {
     }
 
     /// Checks that the certificate is valid at `now_ms`, in milliseconds since 1970, and may be used for `purpose`.
-    pub(crate) fn check_use(&self, purpose: Purpose, now_ms: i64) -> Result<(), CertificateError> {
+    pub(crate) fn check_use(&self, purpose: PeerRole, now_ms: i64) -> Result<(), CertificateError> {
         if now_ms < self.not_before_ms {
             Err(CertificateError::NotValidYet)
         } else if now_ms > self.not_after_ms {
@@ -178,15 +177,15 @@ impl Certificate {
     }
 }
 
-impl Usage {
-    fn of(certificate: &X509Certificate<'_>) -> Result<Usage, Malformed> {
+impl UsageLimits {
+    fn of(certificate: &X509Certificate<'_>) -> Result<UsageLimits, Malformed> {
         let purposes = certificate.extended_key_usage()?.map(|found| {
-            let named = [(Purpose::Server, found.value.server_auth), (Purpose::Client, found.value.client_auth)];
+            let named = [(PeerRole::Server, found.value.server_auth), (PeerRole::Client, found.value.client_auth)];
             let allowed = named.into_iter().filter(|(_, is_named)| *is_named || found.value.any);
             allowed.map(|(purpose, _)| purpose).collect()
         });
         let key_usage = certificate.get_extension_unique(&OID_X509_EXT_KEY_USAGE)?.map(first_bits);
-        Ok(Usage {
+        Ok(UsageLimits {
             purposes,
             has_certificate_signing: key_usage.is_none_or(|bits| bits & KEY_CERT_SIGN != 0),
             may_sign_handshakes: key_usage.is_none_or(|bits| bits & DIGITAL_SIGNATURE != 0),
@@ -219,12 +218,12 @@ fn is_known(extension: &X509Extension<'_>) -> bool {
         )
 }
 
-impl Signed {
-    fn of(certificate: &X509Certificate<'_>) -> Result<Signed, Malformed> {
+impl IssuerSignature {
+    fn of(certificate: &X509Certificate<'_>) -> Result<IssuerSignature, Malformed> {
         // `rustls` names algorithms by their encoded bytes, which the parser doesn't keep.
         let mut parts = Reader::new(certificate.as_raw()).sequence()?;
         parts.next()?;
-        Ok(Signed {
+        Ok(IssuerSignature {
             body: certificate.tbs_certificate.as_ref().to_vec(),
             algorithm: parts.expect(der::SEQUENCE)?.content.to_vec(),
             signature: certificate.signature_value.data.to_vec(),

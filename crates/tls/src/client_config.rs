@@ -5,13 +5,13 @@ use std::sync::Arc;
 use host::Disk;
 use rustls::ClientConfig;
 
-use crate::keystore::cert_resolver::Identities;
+use crate::keystore::cert_resolver::CertificateResolver;
 use crate::keystore::store_files::{StoreFiles, system_authorities};
 use crate::settings::Settings;
-use crate::settings::cipher_suites::Algorithms;
+use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::Warning;
-use crate::trust::Trust;
+use crate::trust::Truststore;
 use crate::trust::verifiers::ServerVerifier;
 
 /// Reads the keystore and truststore that `settings` name, and returns the TLS configuration of a client, with warnings to log.
@@ -36,7 +36,7 @@ pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Ve
         }
     };
     let mut warnings = Vec::new();
-    let trust = Trust::new(trusted, &mut warnings);
+    let trust = Truststore::new(trusted, &mut warnings);
     let config = client_config(settings, &files, &trust, is_host_checked, &mut warnings)?;
     Ok((config, warnings))
 }
@@ -46,11 +46,11 @@ pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Ve
 pub(crate) fn client_config(
     settings: &Settings,
     files: &StoreFiles,
-    trust: &Trust,
+    trust: &Truststore,
     is_host_checked: bool,
     warnings: &mut Vec<Warning>,
 ) -> Result<Arc<ClientConfig>, ConfigError> {
-    let mut algorithms = Algorithms::choose(settings, warnings)?;
+    let mut algorithms = VersionsAndCiphers::choose(settings, warnings)?;
     algorithms.limit_to(&settings.protocol)?;
     let builder = ClientConfig::builder_with_provider(algorithms.provider.clone());
     let builder = builder.with_protocol_versions(&algorithms.versions);
@@ -59,7 +59,7 @@ pub(crate) fn client_config(
     let verifier = Arc::new(ServerVerifier { trust: trust.clone(), algorithms: signatures, is_host_checked });
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
     Ok(Arc::new(match files.keystore(settings)? {
-        Some(keystore) => builder.with_client_cert_resolver(Arc::new(Identities::new(&keystore.identities))),
+        Some(keystore) => builder.with_client_cert_resolver(Arc::new(CertificateResolver::new(&keystore.identities))),
         None => builder.with_no_client_auth(),
     }))
 }

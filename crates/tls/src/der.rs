@@ -104,6 +104,7 @@ impl<'a> Reader<'a> {
     /// Reads an integer from 0 to 2^32 - 1.
     pub(crate) fn small_integer(&mut self) -> Result<u32, Malformed> {
         let bytes = self.expect(INTEGER)?.content;
+        // Integers are signed, so a positive one with its high bit set begins with a zero byte.
         let digits = bytes.strip_prefix(&[0]).unwrap_or(bytes);
         if bytes.is_empty() || bytes[0] >= 0x80 || digits.len() > 4 {
             return Err(Malformed);
@@ -120,6 +121,7 @@ pub(crate) fn dotted(oid: &[u8]) -> String {
         arc = arc << 7 | u128::from(byte & 0x7f);
         if byte < 0x80 {
             if arcs.is_empty() {
+                // The first number holds two arcs, as 40 * first + second (X.690, section 8.19.4).
                 let first = (arc / 40).min(2);
                 arcs.push(first);
                 arc -= first * 40;

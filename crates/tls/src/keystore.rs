@@ -1,4 +1,4 @@
-//! [`Store`]: the private keys and certificates of one keystore or truststore.
+//! [`Keystore`]: the private keys and certificates of one keystore or truststore.
 //!
 //! The content decides how a store is read, as in Java, where the type name often doesn't fit the file: PEM, PKCS#12, JKS, or a
 //! single certificate in DER.
@@ -14,7 +14,7 @@ use rustls::sign::{CertifiedKey, SigningKey};
 
 use crate::certificate::Certificate;
 use crate::der::{Reader, SEQUENCE};
-use crate::store_formats::entries::{CertificateEntry, Contents, Passwords};
+use crate::store_formats::entries::{CertificateEntry, StoreEntries, StorePasswords};
 use crate::store_formats::store_error::StoreError;
 use crate::store_formats::{jks, pem, pkcs12};
 
@@ -26,7 +26,7 @@ const CHAIN_MAX: usize = 16;
 
 /// A private key with its certificate, which a listener or a client presents to its peer.
 #[derive(Clone, Debug)]
-pub(crate) struct Identity {
+pub(crate) struct KeyWithChain {
     pub(crate) alias: String,
     pub(crate) key: Arc<dyn SigningKey>,
     /// The certificate of the key, followed by that of its issuer, and so on. Never empty.
@@ -35,13 +35,13 @@ pub(crate) struct Identity {
 
 /// The private keys with their certificates, and the trusted certificates, of one keystore or truststore.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Store {
+pub(crate) struct Keystore {
     /// The private keys with their certificates, sorted by the names that the keys have in the keystore or truststore.
-    pub(crate) identities: Vec<Identity>,
+    pub(crate) identities: Vec<KeyWithChain>,
     pub(crate) trusted: Vec<Certificate>,
 }
 
-impl Identity {
+impl KeyWithChain {
     /// Returns the certificate that belongs to the private key, the first of its chain.
     pub(crate) fn certificate(&self) -> &Certificate {
         &self.chain[0]
@@ -54,13 +54,13 @@ impl Identity {
     }
 }
 
-impl Store {
+impl Keystore {
     /// Reads a keystore in any supported format.
     ///
     /// # Errors
     /// The store cannot be read, has no private key, or has one without a certificate.
-    pub(crate) fn read_keystore(bytes: &[u8], passwords: Passwords<'_>) -> Result<Store, StoreError> {
-        let store = Store::from_contents(read_contents(bytes, passwords)?)?;
+    pub(crate) fn read_keystore(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<Keystore, StoreError> {
+        let store = Keystore::from_contents(read_contents(bytes, passwords)?)?;
         if store.identities.is_empty() { Err(StoreError::NoKey) } else { Ok(store) }
     }
 
@@ -69,46 +69,47 @@ impl Store {
     ///
     /// # Errors
     /// The store cannot be read, or has no trusted certificate.
-    pub(crate) fn read_truststore(bytes: &[u8], passwords: Passwords<'_>) -> Result<Vec<Certificate>, StoreError> {
+    pub(crate) fn read_truststore(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<Certificate>, StoreError> {
         let mut contents = read_contents(bytes, passwords)?;
         // Only Java marks the certificates of a PKCS#12 store as trusted. In one that OpenSSL made, all are meant.
         if contents.keys.is_empty() && contents.certificates.iter().all(|entry| !entry.is_trusted) {
             contents.certificates.iter_mut().for_each(|entry| entry.is_trusted = true);
         }
-        let store = Store::from_contents(contents)?;
+        let store = Keystore::from_contents(contents)?;
         let of_keys = store.identities.iter().map(|identity| identity.certificate().clone());
         let trusted: Vec<Certificate> = store.trusted.iter().cloned().chain(of_keys).collect();
         if trusted.is_empty() { Err(StoreError::NoTrustedCertificate) } else { Ok(trusted) }
     }
 
-    fn from_contents(contents: Contents) -> Result<Store, StoreError> {
+    fn from_contents(contents: StoreEntries) -> Result<Keystore, StoreError> {
         let mut certificates = Vec::with_capacity(contents.certificates.len());
         for CertificateEntry { der, is_trusted } in contents.certificates {
             certificates.push((Certificate::parse(&der)?, is_trusted));
         }
         let known: Vec<&Certificate> = certificates.iter().map(|(certificate, _)| certificate).collect();
-        let mut identities: Vec<Identity> = Vec::with_capacity(contents.keys.len());
+        let mut identities: Vec<KeyWithChain> = Vec::with_capacity(contents.keys.len());
         for entry in contents.keys {
             let key = signing_key(&entry.key)?;
             let chain = chain_of(&*key, &known).ok_or(StoreError::NoCertificateForKey)?;
-            identities.push(Identity { alias: entry.alias, key, chain });
+            identities.push(KeyWithChain { alias: entry.alias, key, chain });
         }
         identities.sort_by(|a, b| a.alias.cmp(&b.alias));
         let trusted = certificates.into_iter().filter_map(|(found, is_trusted)| is_trusted.then_some(found)).collect();
-        Ok(Store { identities, trusted })
+        Ok(Keystore { identities, trusted })
     }
 }
 
-fn read_contents(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, StoreError> {
+fn read_contents(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
     if bytes.starts_with(&jks::MAGIC) {
         jks::read(bytes, passwords)
     } else if bytes.starts_with(&JCEKS_MAGIC) {
         Err(StoreError::Jceks)
     } else if pem::is_pem(bytes) {
         pem::read(bytes, passwords)
+    // Before PKCS#12, because both begin with a sequence.
     } else if is_certificate(bytes) {
         let certificate = CertificateEntry { der: bytes.to_vec(), is_trusted: true };
-        Ok(Contents { keys: Vec::new(), certificates: vec![certificate] })
+        Ok(StoreEntries { keys: Vec::new(), certificates: vec![certificate] })
     } else if bytes.first() == Some(&SEQUENCE) {
         pkcs12::read(bytes, passwords)
     } else {
@@ -129,8 +130,10 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, StoreErro
 /// `None` if the key has no certificate there.
 fn chain_of(key: &dyn SigningKey, known: &[&Certificate]) -> Option<Vec<Certificate>> {
     let public_key = key.public_key()?;
+    // Paired by the public key, because PEM has no aliases.
     let mut last = *known.iter().find(|certificate| certificate.public_key == public_key.as_ref())?;
     let mut chain = vec![last.clone()];
+    // The limit ends the search among certificates that name each other as issuers.
     while !last.is_self_issued() && chain.len() < CHAIN_MAX {
         let Some(issuer) = known.iter().find(|certificate| certificate.subject_der == last.issuer_der) else { break };
         last = issuer;

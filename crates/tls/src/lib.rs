@@ -12,6 +12,16 @@
 //! JKS), understands Java's names, and follows Kafka's rules for principals and for certificates that change while a broker
 //! runs.
 //!
+//! | folder | holds |
+//! |---|---|
+//! | `settings` | the keys `ssl.*`, with their errors and warnings |
+//! | `store_formats` | the decoders of PEM, PKCS#12 and JKS |
+//! | `keystore` | the keys and certificates of a store, and the choice of the one to present |
+//! | `certificate` | the names, dates and signature of a certificate |
+//! | `trust` | the decision whether the certificate of a peer is trusted |
+//! | `listener` | the configuration of a listener, and its replacement at run time |
+//! | `authority` | the private CA, and the certificates that it signs for nodes |
+//!
 //! Nothing here opens a socket, logs, or reads a clock: warnings are returned as values and times are arguments. Passwords and
 //! keys are in no error and no `Debug` text.
 
@@ -36,7 +46,7 @@ pub use certificate::{Certificate, Fingerprint, Name};
 pub use client_config::client;
 pub use listener::in_memory_handshake::handshake;
 pub use listener::{Listener, ReplaceError};
-pub use principal_mapper::{PrincipalError, PrincipalMapper, RuleError};
+pub use principal_mapper::{MappingRuleError, PrincipalError, PrincipalMapper};
 pub use rustls;
 pub use secret::Secret;
 pub use server_config::Server;
@@ -44,4 +54,4 @@ pub use settings::config_error::ConfigError;
 pub use settings::config_warning::Warning;
 pub use settings::{ClientAuth, Settings};
 pub use store_formats::store_error::StoreError;
-pub use trust::PeerError;
+pub use trust::PeerCertificateError;

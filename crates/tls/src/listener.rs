@@ -16,7 +16,7 @@ use crate::server_config::Server;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::Warning;
-use crate::trust::Trust;
+use crate::trust::Truststore;
 
 /// The TLS configuration of an encrypted listener, which can be replaced while connections use it.
 ///
@@ -26,13 +26,13 @@ pub struct Listener {
     disk: Disk,
     current: ArcSwap<Server>,
     client: ArcSwapOption<ClientConfig>,
-    replacing: Mutex<Replacing>,
+    replacing: Mutex<ReloadState>,
     is_own_client: bool,
 }
 
 /// The settings and files of the present configuration, which only its replacement needs.
 #[derive(Debug)]
-struct Replacing {
+struct ReloadState {
     settings: Settings,
     /// The hash of the keystore and truststore at the last attempt to use them, successful or not.
     hash: [u8; 32],
@@ -41,7 +41,7 @@ struct Replacing {
 }
 
 /// A TLS configuration that may replace the one in use.
-struct Prepared {
+struct CheckedReplacement {
     server: Server,
     tester: Option<Arc<ClientConfig>>,
     warnings: Vec<Warning>,
@@ -103,7 +103,7 @@ impl Listener {
             connect(&server, tester)?;
         }
         let client = ArcSwapOption::new(own_client(&settings, &files, true).ok());
-        let replacing = Mutex::new(Replacing { settings, hash: files.hash(), tester });
+        let replacing = Mutex::new(ReloadState { settings, hash: files.hash(), tester });
         Ok((Listener { disk, current: ArcSwap::from_pointee(server), client, replacing, is_own_client }, warnings))
     }
 
@@ -161,15 +161,15 @@ impl Listener {
 
     fn replace_with(
         &self,
-        replacing: &mut Replacing,
+        replacing: &mut ReloadState,
         settings: Settings,
         files: &StoreFiles,
         now_ms: i64,
     ) -> Result<Vec<Warning>, ReplaceError> {
         // All checks come before the first store, so a refusal leaves the old configuration whole.
-        let Prepared { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
+        let CheckedReplacement { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
         self.client.store(own_client(&settings, files, true).ok());
-        *replacing = Replacing { settings, hash: replacing.hash, tester };
+        *replacing = ReloadState { settings, hash: replacing.hash, tester };
         self.current.store(Arc::new(server));
         Ok(warnings)
     }
@@ -177,11 +177,11 @@ impl Listener {
     /// Makes the TLS configuration for `settings`, if Kafka's rules allow it in the place of the present one.
     fn prepare(
         &self,
-        replacing: &Replacing,
+        replacing: &ReloadState,
         settings: &Settings,
         files: &StoreFiles,
         now_ms: i64,
-    ) -> Result<Prepared, ReplaceError> {
+    ) -> Result<CheckedReplacement, ReplaceError> {
         let old = self.current.load();
         let (new, warnings) = Server::from_files(settings, files, now_ms)?;
         check_names(&old.certificates, &new.certificates, settings)?;
@@ -194,7 +194,7 @@ impl Listener {
             connect(&old, new_tester)?;
             connect(&new, old_tester)?;
         }
-        Ok(Prepared { server: new, tester, warnings })
+        Ok(CheckedReplacement { server: new, tester, warnings })
     }
 }
 
@@ -235,7 +235,7 @@ fn own_client(
     let trusted = files.trusted(settings)?.ok_or(ConfigError::NoTruststore)?;
     // Unsupported entries were already reported for the server.
     let mut warnings = Vec::new();
-    let trust = Trust::new(trusted, &mut warnings);
+    let trust = Truststore::new(trusted, &mut warnings);
     client_config(settings, files, &trust, is_host_checked, &mut warnings)
 }
 

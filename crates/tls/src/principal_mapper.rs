@@ -1,6 +1,6 @@
 //! [`PrincipalMapper`]: the rules by which the certificate of a client becomes the name of a user.
 //!
-//! Rules follow Kafka's `SslPrincipalMapper` with its oddities, because access rules depend on the names. Patterns are written
+//! Rules follow Kafka's `SslPrincipalMapper` with its oddities, because ACLs depend on the names. Patterns are written
 //! for Java's regular expressions; [`translate`] adapts the few signs that mean more in Rust.
 
 use fancy_regex::{Captures, Regex};
@@ -17,12 +17,12 @@ const ANONYMOUS: &str = "ANONYMOUS";
 /// The rules of `ssl.principal.mapping.rules`. The first one that matches the whole distinguished name gives the principal.
 #[derive(Clone, Debug)]
 pub struct PrincipalMapper {
-    rules: Vec<Rule>,
+    rules: Vec<MappingRule>,
 }
 
 /// The reason why a rule in `ssl.principal.mapping.rules` cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RuleError {
+pub enum MappingRuleError {
     /// The text of a rule is neither `DEFAULT` nor a pattern with a replacement.
     #[error("`{0}` is neither DEFAULT nor of the form RULE:pattern/replacement/ with L or U at its end")]
     Syntax(String),
@@ -44,7 +44,7 @@ pub enum PrincipalError {
     NoRule(String),
     /// The replacement of the rule that matches names a group that the pattern lacks.
     #[error("the replacement `{0}` in ssl.principal.mapping.rules names a group that its pattern doesn't have")]
-    Replacement(String),
+    ReplacementRule(String),
     /// The pattern of a rule takes too many steps to match the certificate's distinguished name.
     #[error("a pattern in ssl.principal.mapping.rules takes too long on {0}")]
     Effort(String),
@@ -54,24 +54,24 @@ pub enum PrincipalError {
 }
 
 #[derive(Clone, Debug)]
-enum Rule {
+enum MappingRule {
     /// The principal is the certificate's whole distinguished name.
     Default,
-    Replace(Box<Replacement>),
+    Replace(Box<ReplacementRule>),
 }
 
 #[derive(Clone, Debug)]
-struct Replacement {
+struct ReplacementRule {
     /// The pattern of the rule as a regular expression that matches only whole distinguished names.
     whole: Regex,
     pattern: Regex,
     /// The replacement of the rule, in Java's syntax, such as `$1@$2`.
     template: String,
-    case: Case,
+    case: CaseConversion,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Case {
+enum CaseConversion {
     Kept,
     Lower,
     Upper,
@@ -79,14 +79,14 @@ enum Case {
 
 impl PrincipalMapper {
     /// Parses rules as `ssl.principal.mapping.rules` has them, separated by commas. Empty ones are passed over.
-    pub fn new(rules: &str) -> Result<PrincipalMapper, RuleError> {
+    pub fn new(rules: &str) -> Result<PrincipalMapper, MappingRuleError> {
         let splitter = Regex::new(&format!(r"[ \t\n\x0b\f\r]*({RULE})[ \t\n\x0b\f\r]*(?:,[ \t\n\x0b\f\r]*|$)"))
             .expect("a fixed pattern");
         let parser = Regex::new(&format!(r"\A(?:{RULE})")).expect("a fixed pattern");
         let mut found = Vec::new();
         for part in splitter.captures_iter(rules.trim_matches(|c| c <= ' ')) {
             let text = part.ok().and_then(|part| part.get(1)).map_or("", |part| part.as_str());
-            found.extend(Rule::parse(text, &parser)?);
+            found.extend(MappingRule::parse(text, &parser)?);
         }
         Ok(PrincipalMapper { rules: found })
     }
@@ -96,8 +96,8 @@ impl PrincipalMapper {
     pub fn name(&self, distinguished_name: &str) -> Result<String, PrincipalError> {
         for rule in &self.rules {
             match rule {
-                Rule::Default => return Ok(distinguished_name.to_owned()),
-                Rule::Replace(replacement) => {
+                MappingRule::Default => return Ok(distinguished_name.to_owned()),
+                MappingRule::Replace(replacement) => {
                     if let Some(name) = replacement.apply(distinguished_name)? {
                         return Ok(name);
                     }
@@ -115,28 +115,29 @@ impl PrincipalMapper {
     }
 }
 
-impl Rule {
+impl MappingRule {
     /// Parses one rule; returns `None` if `text` is empty. `parser` is the regular expression for a rule.
-    fn parse(text: &str, parser: &Regex) -> Result<Option<Rule>, RuleError> {
-        let syntax = || RuleError::Syntax(text.to_owned());
+    fn parse(text: &str, parser: &Regex) -> Result<Option<MappingRule>, MappingRuleError> {
+        let syntax = || MappingRuleError::Syntax(text.to_owned());
         let groups = parser.captures(text).ok().flatten().ok_or_else(syntax)?;
         if groups.get(0).is_none_or(|rule| rule.end() != text.len()) {
             return Err(syntax());
         }
         if groups.get(1).is_some() {
-            return Ok(Some(Rule::Default));
+            return Ok(Some(MappingRule::Default));
         }
         let (Some(pattern), Some(template)) = (groups.get(2), groups.get(3)) else { return Ok(None) };
         let case = match groups.get(4).map(|case| case.as_str()) {
-            Some("L") => Case::Lower,
-            Some("U") => Case::Upper,
-            _ => Case::Kept,
+            Some("L") => CaseConversion::Lower,
+            Some("U") => CaseConversion::Upper,
+            _ => CaseConversion::Kept,
         };
         let pattern = translate(pattern.as_str());
         let compile = |pattern: &str| {
-            Regex::new(pattern).map_err(|error| RuleError::Pattern { rule: text.to_owned(), reason: error.to_string() })
+            Regex::new(pattern)
+                .map_err(|error| MappingRuleError::Pattern { rule: text.to_owned(), reason: error.to_string() })
         };
-        Ok(Some(Rule::Replace(Box::new(Replacement {
+        Ok(Some(MappingRule::Replace(Box::new(ReplacementRule {
             whole: compile(&format!(r"\A(?:{pattern})\z"))?,
             pattern: compile(&pattern)?,
             template: template.as_str().to_owned(),
@@ -145,7 +146,7 @@ impl Rule {
     }
 }
 
-impl Replacement {
+impl ReplacementRule {
     /// Applies the rule to a distinguished name. Returns the principal's name, or `None` if the pattern does not match the whole
     /// of `text`.
     fn apply(&self, text: &str) -> Result<Option<String>, PrincipalError> {
@@ -155,9 +156,9 @@ impl Replacement {
         }
         let replaced = self.replace_all(text)?;
         Ok(Some(match self.case {
-            Case::Kept => replaced,
-            Case::Lower => replaced.to_lowercase(),
-            Case::Upper => replaced.to_uppercase(),
+            CaseConversion::Kept => replaced,
+            CaseConversion::Lower => replaced.to_lowercase(),
+            CaseConversion::Upper => replaced.to_uppercase(),
         }))
     }
 
@@ -174,7 +175,7 @@ impl Replacement {
             let Some(whole) = groups.get(0) else { break };
             replaced.push_str(&text[copied..whole.start()]);
             self.expand(&template, &groups, &mut replaced)
-                .ok_or_else(|| PrincipalError::Replacement(self.template.clone()))?;
+                .ok_or_else(|| PrincipalError::ReplacementRule(self.template.clone()))?;
             copied = whole.end();
             from = whole.end();
             if whole.start() == whole.end() {

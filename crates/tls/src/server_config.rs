@@ -6,14 +6,14 @@ use host::Disk;
 use rustls::ServerConfig;
 
 use crate::certificate::Certificate;
-use crate::keystore::cert_resolver::Identities;
+use crate::keystore::cert_resolver::CertificateResolver;
 use crate::keystore::store_files::StoreFiles;
 use crate::principal_mapper::PrincipalMapper;
-use crate::settings::cipher_suites::Algorithms;
+use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::Warning;
 use crate::settings::{ClientAuth, Settings};
-use crate::trust::Trust;
+use crate::trust::Truststore;
 use crate::trust::verifiers::ClientVerifier;
 
 /// One TLS configuration of an encrypted listener, for all connections that begin while it is current.
@@ -25,7 +25,6 @@ pub struct Server {
     pub certificates: Vec<Certificate>,
     /// The rules that turn a client's certificate into a principal.
     pub principals: PrincipalMapper,
-    /// `true` if the settings name a truststore.
     pub(crate) has_truststore: bool,
 }
 
@@ -44,7 +43,7 @@ impl Server {
         now_ms: i64,
     ) -> Result<(Server, Vec<Warning>), ConfigError> {
         let mut warnings = Vec::new();
-        let algorithms = Algorithms::choose(settings, &mut warnings)?;
+        let algorithms = VersionsAndCiphers::choose(settings, &mut warnings)?;
         let keystore = files.keystore(settings)?.ok_or(ConfigError::NoKeystore)?;
         let trusted = files.trusted(settings)?;
         let has_truststore = trusted.is_some();
@@ -55,7 +54,7 @@ impl Server {
         let builder = match settings.client_auth {
             ClientAuth::None => builder.with_no_client_auth(),
             ClientAuth::Requested | ClientAuth::Required => {
-                let trust = Trust::new(trusted.ok_or(ConfigError::NoTruststore)?, &mut warnings);
+                let trust = Truststore::new(trusted.ok_or(ConfigError::NoTruststore)?, &mut warnings);
                 let is_required = settings.client_auth == ClientAuth::Required;
                 builder.with_client_cert_verifier(Arc::new(ClientVerifier::new(
                     trust,
@@ -64,7 +63,7 @@ impl Server {
                 )?))
             }
         };
-        let config = builder.with_cert_resolver(Arc::new(Identities::new(&keystore.identities)));
+        let config = builder.with_cert_resolver(Arc::new(CertificateResolver::new(&keystore.identities)));
 
         let certificates: Vec<Certificate> =
             keystore.identities.iter().map(|identity| identity.certificate().clone()).collect();

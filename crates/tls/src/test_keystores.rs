@@ -1,4 +1,4 @@
-//! [`Workshop`]: a directory in which tests make keystores and truststores with the real `keytool` and `openssl`.
+//! [`TestKeystores`]: a directory in which tests make keystores and truststores with the real `keytool` and `openssl`.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -13,12 +13,12 @@ use crate::settings::Settings;
 pub(crate) const PASSWORD: &str = "secret-word";
 
 /// A temporary directory in which tests make keystores and truststores with `keytool` and `openssl`.
-pub(crate) struct Workshop(TempDir);
+pub(crate) struct TestKeystores(TempDir);
 
-impl Workshop {
+impl TestKeystores {
     /// Makes an empty directory. Returns `None`, and says so, if `keytool`, `openssl` or `java` is missing; panics then if the
     /// variable `CI` is set.
-    pub(crate) fn open() -> Option<Workshop> {
+    pub(crate) fn open() -> Option<TestKeystores> {
         let is_there =
             |tool: &str| Command::new("which").arg(tool).output().is_ok_and(|output| output.status.success());
         if let Some(missing) = ["keytool", "openssl", "java"].into_iter().find(|tool| !is_there(tool)) {
@@ -29,7 +29,7 @@ impl Workshop {
             }
             return None;
         }
-        Some(Workshop(TempDir::new().expect("a temporary directory")))
+        Some(TestKeystores(TempDir::new().expect("a temporary directory")))
     }
 
     /// Runs lines of bash in the directory and returns their output. `$P` is [`PASSWORD`].

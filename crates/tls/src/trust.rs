@@ -1,4 +1,4 @@
-//! [`Trust`]: the certificates of a truststore, and the decision whether a peer's certificate is trusted.
+//! [`Truststore`]: the certificates of a truststore, and the decision whether a peer's certificate is trusted.
 //!
 //! - Each entry admits the peer that presents this very certificate, byte for byte.
 //! - An entry is a trust anchor, which admits the certificates that it has signed, only if it is that of an authority
@@ -17,13 +17,13 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::{CertificateError, DistinguishedName, Error, OtherError, RootCertStore};
 
 use crate::certificate::signature::{self, SignatureAlgorithms};
-use crate::certificate::{Certificate, Purpose};
+use crate::certificate::{Certificate, PeerRole};
 use crate::settings::config_warning::{HOW_TO_SIGN, Warning};
-use crate::trust::legacy_chains::ChainRules;
+use crate::trust::legacy_chains::LegacyChainVerifier;
 
 /// The reason why a peer's certificate is refused, if `rustls` has no error of its own for it. Found in [`rustls::OtherError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PeerError {
+pub enum PeerCertificateError {
     /// The peer's certificate has version 1 of X.509, which has no host names.
     #[error("the certificate of {0} has version 1, which has no host names; sign it anew: {HOW_TO_SIGN}")]
     OldVersion(String),
@@ -45,7 +45,7 @@ pub enum PeerError {
 
 /// The certificates that are trusted, against which a peer's certificate is checked.
 #[derive(Clone, Debug)]
-pub(crate) struct Trust {
+pub(crate) struct Truststore {
     /// The entries that may sign others.
     anchors: Arc<[Certificate]>,
     /// The `anchors` in the form of `rustls`.
@@ -55,9 +55,9 @@ pub(crate) struct Trust {
     algorithms: SignatureAlgorithms,
 }
 
-impl Trust {
+impl Truststore {
     /// Sorts the entries of a truststore. Adds a warning for each that cannot be used, and for each root of version 1.
-    pub(crate) fn new(certificates: Vec<Certificate>, warnings: &mut Vec<Warning>) -> Trust {
+    pub(crate) fn new(certificates: Vec<Certificate>, warnings: &mut Vec<Warning>) -> Truststore {
         let algorithms = default_provider().signature_verification_algorithms.all;
         let (mut roots, mut anchors, mut pinned) = (RootCertStore::empty(), Vec::new(), Vec::new());
         for certificate in certificates {
@@ -71,26 +71,24 @@ impl Trust {
                 anchors.push(certificate);
             }
         }
-        Trust { anchors: anchors.into(), roots: Arc::new(roots), pinned: pinned.into(), algorithms }
+        Truststore { anchors: anchors.into(), roots: Arc::new(roots), pinned: pinned.into(), algorithms }
     }
 
-    /// Returns the trust anchors.
     pub(crate) fn roots(&self) -> &Arc<RootCertStore> {
         &self.roots
     }
 
-    /// Returns the subjects of all entries.
     pub(crate) fn subjects(&self) -> Vec<DistinguishedName> {
         self.entries().map(|entry| entry.subject_der.clone().into()).collect()
     }
 
     /// Checks that the peer's certificate `der` is trusted for `purpose`, and returns it. `verify_usual` has `rustls`
-    /// verify the chain against [`Trust::roots`], through the intermediates that it gets.
+    /// verify the chain against [`Truststore::roots`], through the intermediates that it gets.
     pub(crate) fn verify(
         &self,
         der: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
-        purpose: Purpose,
+        purpose: PeerRole,
         now: UnixTime,
         verify_usual: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
     ) -> Result<Certificate, Error> {
@@ -100,7 +98,7 @@ impl Trust {
         let verified = if self.entries().any(|entry| entry.der == *der) {
             peer.check_use(purpose, now_ms).map_err(Error::from)
         } else if peer.version < 3 || peer.is_authority {
-            let rules = ChainRules { anchors: &self.anchors, algorithms: self.algorithms, purpose, now_ms };
+            let rules = LegacyChainVerifier { anchors: &self.anchors, algorithms: self.algorithms, purpose, now_ms };
             rules.verify(&peer, intermediates).map_err(Error::from)
         } else {
             // `rustls` ignores the `keyUsage` of intermediates.
@@ -112,7 +110,7 @@ impl Trust {
             Ok(()) => Ok(peer),
             // Refused either way. "Unknown issuer" would mislead an operator who sees the issuer in the truststore.
             Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)) if self.is_signed_by_pinned(&peer) => {
-                Err(PeerError::IssuerIsNoAuthority { subject: peer.subject, issuer: peer.issuer }.into())
+                Err(PeerCertificateError::IssuerIsNoAuthority { subject: peer.subject, issuer: peer.issuer }.into())
             }
             Err(error) => Err(error),
         }
@@ -127,8 +125,8 @@ impl Trust {
     }
 }
 
-impl From<PeerError> for Error {
-    fn from(reason: PeerError) -> Error {
+impl From<PeerCertificateError> for Error {
+    fn from(reason: PeerCertificateError) -> Error {
         Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(reason))))
     }
 }

@@ -30,7 +30,7 @@ impl fmt::Display for Versions {
 }
 
 /// The properties of one of Kafka's APIs: its name, its versions, and the first of them with the flexible encoding (KIP-482).
-struct Definition {
+struct ApiDefinition {
     name: &'static str,
     versions: Versions,
     flexible: i16,
@@ -56,7 +56,7 @@ impl ApiKey {
     /// The lower bound of the keys for extensions of Ottla, which begin after it. Kafka has no keys from here on.
     pub const OWN_FROM: i16 = 20_000;
 
-    fn definition(self) -> Option<&'static Definition> {
+    fn definition(self) -> Option<&'static ApiDefinition> {
         match usize::try_from(self.0).ok()?.checked_sub(Self::OWN_FROM as usize + 1) {
             Some(index) => OWN_DEFINITIONS.get(index),
             None => DEFINITIONS.get(usize::try_from(self.0).ok()?),
@@ -87,8 +87,8 @@ macro_rules! api_keys {
             $(#[doc = $name] pub const $constant: ApiKey = ApiKey($key);)*
         }
 
-        static $table: &[Definition] = &[
-            $(Definition { name: $name, versions: Versions { min: $min, max: $max }, flexible: $flexible },)*
+        static $table: &[ApiDefinition] = &[
+            $(ApiDefinition { name: $name, versions: Versions { min: $min, max: $max }, flexible: $flexible },)*
         ];
     };
 }

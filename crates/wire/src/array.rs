@@ -13,7 +13,7 @@ use crate::{DecodeError, Field, Nullable, Reader, Reason, Writer};
 #[derive(Clone)]
 pub enum Array<'a, T> {
     /// The encoded elements of an array in a received message.
-    Wire(View<'a, T>),
+    Wire(EncodedElements<'a, T>),
     /// Elements that are borrowed from the caller.
     Slice(&'a [T]),
     /// Elements that the array owns.
@@ -43,9 +43,9 @@ impl<'a, T: Field<'a> + Clone> Array<'a, T> {
     /// Returns an iterator over the elements, which are decoded or cloned.
     pub fn iter(&self) -> Iter<'_, 'a, T> {
         Iter(match self {
-            Array::Wire(view) => Borrowed::Wire(Decoder::new(view)),
-            Array::Slice(slice) => Borrowed::Slice(slice.iter()),
-            Array::Vec(vec) => Borrowed::Slice(vec.iter()),
+            Array::Wire(view) => IterSource::Wire(ElementDecoder::new(view)),
+            Array::Slice(slice) => IterSource::Slice(slice.iter()),
+            Array::Vec(vec) => IterSource::Slice(vec.iter()),
         })
     }
 
@@ -98,7 +98,7 @@ impl<'a, T: Field<'a> + Clone + fmt::Debug> fmt::Debug for Array<'a, T> {
 }
 
 /// The encoded elements of an array in a received message, which are known to be valid.
-pub struct View<'a, T> {
+pub struct EncodedElements<'a, T> {
     bytes: &'a [u8],
     count: usize,
     version: i16,
@@ -107,15 +107,15 @@ pub struct View<'a, T> {
     element: PhantomData<fn() -> T>,
 }
 
-impl<T> Clone for View<'_, T> {
+impl<T> Clone for EncodedElements<'_, T> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<T> Copy for View<'_, T> {}
+impl<T> Copy for EncodedElements<'_, T> {}
 
-impl<'a, T: Field<'a>> View<'a, T> {
+impl<'a, T: Field<'a>> EncodedElements<'a, T> {
     fn read(r: &mut Reader<'a>, count: usize, version: i16) -> Result<Self, DecodeError> {
         let start = r.clone();
         match T::FIXED_LEN {
@@ -123,7 +123,13 @@ impl<'a, T: Field<'a>> View<'a, T> {
             // The count is at most the number of bytes in the frame, so the product cannot overflow.
             len => r.take(count * len).map(|_| ())?,
         }
-        Ok(View { bytes: r.bytes_since(&start), count, version, flexible: r.is_flexible(), element: PhantomData })
+        Ok(EncodedElements {
+            bytes: r.bytes_since(&start),
+            count,
+            version,
+            flexible: r.is_flexible(),
+            element: PhantomData,
+        })
     }
 }
 
@@ -139,7 +145,7 @@ impl<'a, T: Field<'a>> Field<'a> for Array<'a, T> {
     fn write(&self, w: &mut Writer<'_>, version: i16) {
         w.len(Some(self.len()));
         match self {
-            Array::Wire(view) => Decoder::new(view).for_each(|element| element.write(w, version)),
+            Array::Wire(view) => ElementDecoder::new(view).for_each(|element| element.write(w, version)),
             Array::Slice(slice) => slice.iter().for_each(|element| element.write(w, version)),
             Array::Vec(vec) => vec.iter().for_each(|element| element.write(w, version)),
         }
@@ -149,7 +155,7 @@ impl<'a, T: Field<'a>> Field<'a> for Array<'a, T> {
 impl<'a, T: Field<'a>> Nullable<'a> for Array<'a, T> {
     fn read_nullable(r: &mut Reader<'a>, version: i16) -> Result<Option<Self>, DecodeError> {
         match r.count()? {
-            Some(count) => Ok(Some(Array::Wire(View::read(r, count, version)?))),
+            Some(count) => Ok(Some(Array::Wire(EncodedElements::read(r, count, version)?))),
             None => Ok(None),
         }
     }
@@ -163,10 +169,10 @@ impl<'a, T: Field<'a>> Nullable<'a> for Array<'a, T> {
 }
 
 /// An iterator over the elements of a borrowed [`Array`], by value.
-pub struct Iter<'s, 'a, T>(Borrowed<'s, 'a, T>);
+pub struct Iter<'s, 'a, T>(IterSource<'s, 'a, T>);
 
-enum Borrowed<'s, 'a, T> {
-    Wire(Decoder<'a, T>),
+enum IterSource<'s, 'a, T> {
+    Wire(ElementDecoder<'a, T>),
     Slice(std::slice::Iter<'s, T>),
 }
 
@@ -176,15 +182,15 @@ impl<'a, T: Field<'a> + Clone> Iterator for Iter<'_, 'a, T> {
     #[inline]
     fn next(&mut self) -> Option<T> {
         match &mut self.0 {
-            Borrowed::Wire(decoder) => decoder.next(),
-            Borrowed::Slice(slice) => slice.next().cloned(),
+            IterSource::Wire(decoder) => decoder.next(),
+            IterSource::Slice(slice) => slice.next().cloned(),
         }
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
         match &self.0 {
-            Borrowed::Wire(decoder) => decoder.size_hint(),
-            Borrowed::Slice(slice) => slice.size_hint(),
+            IterSource::Wire(decoder) => decoder.size_hint(),
+            IterSource::Slice(slice) => slice.size_hint(),
         }
     }
 }
@@ -201,10 +207,10 @@ impl<'s, 'a, T: Field<'a> + Clone> IntoIterator for &'s Array<'a, T> {
 }
 
 /// An iterator over the elements of an owned [`Array`], by value.
-pub struct IntoIter<'a, T>(Owned<'a, T>);
+pub struct IntoIter<'a, T>(IntoIterSource<'a, T>);
 
-enum Owned<'a, T> {
-    Wire(Decoder<'a, T>),
+enum IntoIterSource<'a, T> {
+    Wire(ElementDecoder<'a, T>),
     Slice(std::slice::Iter<'a, T>),
     Vec(std::vec::IntoIter<T>),
 }
@@ -215,17 +221,17 @@ impl<'a, T: Field<'a> + Clone> Iterator for IntoIter<'a, T> {
     #[inline]
     fn next(&mut self) -> Option<T> {
         match &mut self.0 {
-            Owned::Wire(decoder) => decoder.next(),
-            Owned::Slice(slice) => slice.next().cloned(),
-            Owned::Vec(vec) => vec.next(),
+            IntoIterSource::Wire(decoder) => decoder.next(),
+            IntoIterSource::Slice(slice) => slice.next().cloned(),
+            IntoIterSource::Vec(vec) => vec.next(),
         }
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
         match &self.0 {
-            Owned::Wire(decoder) => decoder.size_hint(),
-            Owned::Slice(slice) => slice.size_hint(),
-            Owned::Vec(vec) => vec.size_hint(),
+            IntoIterSource::Wire(decoder) => decoder.size_hint(),
+            IntoIterSource::Slice(slice) => slice.size_hint(),
+            IntoIterSource::Vec(vec) => vec.size_hint(),
         }
     }
 }
@@ -238,30 +244,30 @@ impl<'a, T: Field<'a> + Clone> IntoIterator for Array<'a, T> {
 
     fn into_iter(self) -> IntoIter<'a, T> {
         IntoIter(match self {
-            Array::Wire(view) => Owned::Wire(Decoder::new(&view)),
-            Array::Slice(slice) => Owned::Slice(slice.iter()),
-            Array::Vec(vec) => Owned::Vec(vec.into_iter()),
+            Array::Wire(view) => IntoIterSource::Wire(ElementDecoder::new(&view)),
+            Array::Slice(slice) => IntoIterSource::Slice(slice.iter()),
+            Array::Vec(vec) => IntoIterSource::Vec(vec.into_iter()),
         })
     }
 }
 
 /// An iterator that decodes the elements of a received array one after the other, and allocates nothing.
-struct Decoder<'a, T> {
+struct ElementDecoder<'a, T> {
     reader: Reader<'a>,
     left: usize,
     version: i16,
     element: PhantomData<fn() -> T>,
 }
 
-impl<'a, T> Decoder<'a, T> {
-    fn new(view: &View<'a, T>) -> Decoder<'a, T> {
+impl<'a, T> ElementDecoder<'a, T> {
+    fn new(view: &EncodedElements<'a, T>) -> ElementDecoder<'a, T> {
         let mut reader = Reader::new(view.bytes);
         reader.set_flexible(view.flexible);
-        Decoder { reader, left: view.count, version: view.version, element: PhantomData }
+        ElementDecoder { reader, left: view.count, version: view.version, element: PhantomData }
     }
 }
 
-impl<'a, T: Field<'a>> Iterator for Decoder<'a, T> {
+impl<'a, T: Field<'a>> Iterator for ElementDecoder<'a, T> {
     type Item = T;
 
     #[inline]

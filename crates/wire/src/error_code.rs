@@ -6,7 +6,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ErrorCode(pub i16);
 
-struct Definition {
+struct ErrorDefinition {
     name: &'static str,
     retriable: bool,
     message: &'static str,
@@ -39,11 +39,11 @@ impl ErrorCode {
         self.0 == 0
     }
 
-    fn definition(self) -> &'static Definition {
+    fn definition(self) -> &'static ErrorDefinition {
         self.row().unwrap_or(&DEFINITIONS[0])
     }
 
-    fn row(self) -> Option<&'static Definition> {
+    fn row(self) -> Option<&'static ErrorDefinition> {
         DEFINITIONS.get(usize::try_from(i32::from(self.0) - FIRST).ok()?)
     }
 }
@@ -80,8 +80,8 @@ macro_rules! error_codes {
             $(#[doc = $message] pub const $name: ErrorCode = ErrorCode($code);)*
         }
 
-        static DEFINITIONS: &[Definition] = &[
-            $(Definition {
+        static DEFINITIONS: &[ErrorDefinition] = &[
+            $(ErrorDefinition {
                 name: stringify!($name),
                 retriable: !stringify!($($retriable)?).is_empty(),
                 message: $message,

@@ -28,7 +28,7 @@ mod records;
 mod writer;
 
 pub use api_key::{ApiKey, Versions};
-pub use array::{Array, IntoIter, Iter, View};
+pub use array::{Array, EncodedElements, IntoIter, Iter};
 pub use error_code::ErrorCode;
 pub use field::{Field, Nullable};
 pub use frame::{decode_body, decode_request, encode_raw_request, encode_request, encode_response};

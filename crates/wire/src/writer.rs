@@ -54,7 +54,6 @@ impl<'a> Writer<'a> {
         self.throttle_time_at = Some(self.out.len());
     }
 
-    /// Returns the facts about the written message that its sender needs.
     pub(crate) fn into_encoded(self) -> Encoded {
         Encoded { errors: self.errors, throttle_time_at: self.throttle_time_at }
     }
@@ -152,13 +151,13 @@ impl<'a> Writer<'a> {
         }
     }
 
-    pub(crate) fn begin_tagged(&mut self, tag: u32) -> Tagged {
+    pub(crate) fn begin_tagged(&mut self, tag: u32) -> TaggedFieldStart {
         self.unsigned_varint(tag);
-        Tagged { start: self.out.len(), cuts: self.cuts.len() }
+        TaggedFieldStart { start: self.out.len(), cuts: self.cuts.len() }
     }
 
     /// Inserts the size of a tagged field before its value, because the size is known only at the end.
-    pub(crate) fn end_tagged(&mut self, Tagged { start, cuts }: Tagged) {
+    pub(crate) fn end_tagged(&mut self, TaggedFieldStart { start, cuts }: TaggedFieldStart) {
         // The rotation below would move the bytes away from the position of the cut.
         assert_eq!(cuts, self.cuts.len(), "a tagged field cannot hold a hole");
         let end = self.out.len();
@@ -170,7 +169,7 @@ impl<'a> Writer<'a> {
 }
 
 /// The start of a tagged field that is being written, as indexes in the buffer and in the list of cuts.
-pub(crate) struct Tagged {
+pub(crate) struct TaggedFieldStart {
     start: usize,
     cuts: usize,
 }

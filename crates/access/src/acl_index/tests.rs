@@ -1,4 +1,4 @@
-//! Compares decisions with an evaluator that looks at every rule, for random rules and questions.
+//! Compares decisions with an evaluator that looks at every ACL, for random ACLs and questions.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use super::*;
 use crate::authorizer::{Authorizer, Decision, Settings};
 use crate::principal::Principal;
 
-/// The number of random sets of rules. Each gets a few questions.
+/// The number of random sets of ACLs. Each gets a few questions.
 const SETS: usize = 100_000;
 
 /// A generator of random choices (xorshift), which needs no crate.
@@ -60,7 +60,7 @@ fn is_about(acl: &Acl, client: &Client<'_>) -> bool {
     is_host && (&*acl.principal == client.principal || &*acl.principal == "User:*")
 }
 
-/// Returns whether the rule decides on `operation`, by `findResult` in Apache Kafka's `StandardAuthorizerData`.
+/// Returns whether the ACL decides on `operation`, by `findResult` in Apache Kafka's `StandardAuthorizerData`.
 fn covers(acl: &Acl, operation: Operation) -> bool {
     use Operation::*;
     match (acl.permission, operation) {
@@ -71,7 +71,7 @@ fn covers(acl: &Acl, operation: Operation) -> bool {
     }
 }
 
-/// Decides like Apache Kafka, by looking at every rule.
+/// Decides like Apache Kafka, by looking at every ACL.
 fn naive(acls: &[Arc<Acl>], allows: bool, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> bool {
     let named: Vec<_> = acls.iter().filter(|acl| names(acl, resource)).collect();
     let deciding: Vec<_> = named.iter().filter(|acl| is_about(acl, client) && covers(acl, operation)).collect();
@@ -81,7 +81,7 @@ fn naive(acls: &[Arc<Acl>], allows: bool, client: &Client<'_>, operation: Operat
     }
 }
 
-/// Decides like `authorizeByResourceType` in Apache Kafka's `Authorizer`, by looking at every rule.
+/// Decides like `authorizeByResourceType` in Apache Kafka's `Authorizer`, by looking at every ACL.
 fn naive_any(acls: &[Arc<Acl>], allows: bool, client: &Client<'_>, operation: Operation, kind: ResourceType) -> bool {
     if naive(acls, allows, client, operation, Resource { kind, name: "hardcode" }) {
         return true;
@@ -122,8 +122,8 @@ fn decisions_are_those_of_an_evaluator_that_looks_at_every_rule() {
             let decision = authorizer.decide(&client, operation, resource);
             let about = || format!("{client:?} {operation} {resource}, {allows}: {decision:?}\n{acls:#?}");
             assert_eq!(decision.is_allowed(), naive(&acls, allows, &client, operation, resource), "{}", about());
-            if let Decision::Rule(rule) = decision {
-                assert!(names(rule, resource) && is_about(rule, &client) && covers(rule, operation), "{}", about());
+            if let Decision::Acl(entry) = decision {
+                assert!(names(entry, resource) && is_about(entry, &client) && covers(entry, operation), "{}", about());
             }
             let any = authorizer.decide_any(&client, operation, kind);
             assert_eq!(

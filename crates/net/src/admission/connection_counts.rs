@@ -25,36 +25,35 @@ pub(crate) struct AcceptedConnection {
 
 /// Counts the connections of a server, and compares them with its [`ConnectionLimits`].
 #[derive(Debug, Default)]
-pub(crate) struct Connections(Mutex<Counts>);
+pub(crate) struct ConnectionCounter(Mutex<ConnectionCounts>);
 
 /// The time for which new connections may come faster than `max.connection.creation.rate`, after there were fewer.
 const BURST: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-struct Counts {
+struct ConnectionCounts {
     total: usize,
     /// The number of open connections from each address that has any.
     by_ip: HashMap<IpAddr, usize>,
     /// The connections at each listener that had any, by its index.
     at_listener: HashMap<usize, ListenerCounts>,
     /// The pace of new connections at the listeners that [`ConnectionLimits::rate`] limits.
-    pace: Pace,
+    pace: CreationRateLimiter,
 }
 
-/// The connections at one listener.
 #[derive(Debug, Default)]
 struct ListenerCounts {
     open: usize,
-    pace: Pace,
+    pace: CreationRateLimiter,
 }
 
 /// The pace of new connections: the time at which all of them so far fit into the largest rate; `None` before the first one.
 #[derive(Debug, Default)]
-struct Pace(Option<Instant>);
+struct CreationRateLimiter(Option<Instant>);
 
 /// The limit on open connections that a new connection would exceed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum LimitReached {
+pub(crate) enum ConnectionLimitReached {
     #[error("max.connections is reached")]
     Total,
     #[error("max.connections.per.ip is reached")]
@@ -66,12 +65,12 @@ pub(crate) enum LimitReached {
 /// The right to have one connection open within the limits on open connections. Dropping it makes room for another connection.
 #[derive(Debug)]
 pub(crate) struct ConnectionPermit {
-    connections: Arc<Connections>,
+    connections: Arc<ConnectionCounter>,
     ip: IpAddr,
     listener: usize,
 }
 
-impl Connections {
+impl ConnectionCounter {
     /// Counts a new connection at the listener with this index at the time `now`, and returns the time after which the listener may accept
     /// the next one.
     pub fn pause_after(&self, listener: usize, limits: &ConnectionLimits, now: Instant) -> Duration {
@@ -88,23 +87,23 @@ impl Connections {
 
     /// Counts a new connection from `ip` at the listener with this index, unless one of the `limits` is reached.
     pub fn admit(
-        self: &Arc<Connections>,
+        self: &Arc<ConnectionCounter>,
         ip: IpAddr,
         listener: usize,
         limits: &ConnectionLimits,
-    ) -> Result<ConnectionPermit, LimitReached> {
+    ) -> Result<ConnectionPermit, ConnectionLimitReached> {
         let (mut counts, own) = (self.counts(), limits.at(listener));
         // Clients that use up `max.connections` must not lock the other nodes out.
         if counts.total >= limits.max && !own.is_only_for_nodes {
-            return Err(LimitReached::Total);
+            return Err(ConnectionLimitReached::Total);
         }
         let from_ip = counts.by_ip.get(&ip).copied().unwrap_or(0);
         if from_ip >= limits.max_from(ip) {
-            return Err(LimitReached::PerIp);
+            return Err(ConnectionLimitReached::PerIp);
         }
         let here = counts.at_listener.entry(listener).or_default();
         if own.max.is_some_and(|max| here.open >= max) {
-            return Err(LimitReached::Listener);
+            return Err(ConnectionLimitReached::Listener);
         }
         // Nothing is counted before all limits are checked, so a refusal has nothing to undo.
         here.open += 1;
@@ -113,12 +112,12 @@ impl Connections {
         Ok(ConnectionPermit { connections: Arc::clone(self), ip, listener })
     }
 
-    fn counts(&self) -> MutexGuard<'_, Counts> {
+    fn counts(&self) -> MutexGuard<'_, ConnectionCounts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Pace {
+impl CreationRateLimiter {
     /// Counts a new connection at the time `now`, and returns the time after which the next one fits into `rate`, a number of connections
     /// per second.
     fn pause_after(&mut self, rate: Option<u32>, now: Instant) -> Duration {

@@ -39,12 +39,10 @@ impl Default for ConnectionLimits {
 }
 
 impl ConnectionLimits {
-    /// Returns the limits of the listener with this index alone.
     pub(crate) fn at(&self, listener: usize) -> ListenerLimits {
         self.at_listeners.get(listener).copied().unwrap_or_default()
     }
 
-    /// Returns the largest number of open connections from `ip`.
     pub(crate) fn max_from(&self, ip: IpAddr) -> usize {
         self.max_of_ip.get(&ip.to_canonical()).copied().unwrap_or(self.max_per_ip)
     }

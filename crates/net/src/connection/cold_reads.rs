@@ -22,7 +22,7 @@ const THREADS: usize = 4;
 
 /// The threads that read file ranges into the page cache before they are sent, so that no event loop waits for the disk.
 #[derive(Debug)]
-pub(crate) struct ColdReads {
+pub(crate) struct ColdReadPool {
     pool: BlockingPool,
     page_cache: Arc<PageCacheProbe>,
 }
@@ -30,14 +30,12 @@ pub(crate) struct ColdReads {
 /// A read of a file range into the page cache. It ends when the whole range has been read.
 pub(crate) type ColdRead = Pin<Box<dyn Future<Output = io::Result<()>>>>;
 
-impl ColdReads {
-    /// Starts the threads that read file ranges from the disk into the page cache.
-    pub fn new() -> io::Result<ColdReads> {
+impl ColdReadPool {
+    pub fn new() -> io::Result<ColdReadPool> {
         let pool = Arc::new(Pool::new("cold", THREADS)?);
-        Ok(ColdReads { pool: BlockingPool::new(&pool, BLOCKING_CALLS_MAX), page_cache: Arc::default() })
+        Ok(ColdReadPool { pool: BlockingPool::new(&pool, BLOCKING_CALLS_MAX), page_cache: Arc::default() })
     }
 
-    /// Returns the probe that reports which bytes must be read into the page cache before they are sent.
     pub fn page_cache(&self) -> &PageCacheProbe {
         &self.page_cache
     }

@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use crate::Config;
-use crate::memory::budget::{Budget, MemoryUse};
-use crate::memory::slow_peers::{Throughput, TooSlow, too_slow};
+use crate::memory::budget::{MemoryBudget, MemoryUse};
+use crate::memory::slow_peers::{PeerThroughput, SlowPeerReport, too_slow};
 
 /// The least time between two sweeps. Otherwise the time is a quarter of the shortest deadline, and at most
 /// [`Config::sweep`].
@@ -21,7 +21,7 @@ const WARNINGS_PER_TICK: u32 = 5;
 
 /// The present activity of a connection, which decides its deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum ConnectionPhase {
     /// The peer of an encrypted listener has not completed the TLS handshake. Limited by [`Config::handshake`], which progress
     /// does not extend.
     Handshake,
@@ -39,8 +39,8 @@ pub(crate) enum Phase {
 }
 
 /// The state of one connection by which the event loop decides whether to close it.
-pub(crate) struct Monitor {
-    phase: Cell<Phase>,
+pub(crate) struct ConnectionMonitor {
+    phase: Cell<ConnectionPhase>,
     /// The number of sweeps that had been made when the connection's present deadline started.
     since: Cell<u32>,
     /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None` from then on.
@@ -48,7 +48,7 @@ pub(crate) struct Monitor {
     close_cause: Cell<Option<CloseCause>>,
     waker: RefCell<Option<Waker>>,
     /// The connection's traffic, and the memory held for its peer, which show whether the peer is too slow.
-    pub throughput: Throughput,
+    pub throughput: PeerThroughput,
 }
 
 /// The reason for which the event loop closes a connection.
@@ -57,17 +57,17 @@ pub(crate) enum CloseCause {
     /// A deadline has passed, or the broker is shutting down. The field has the reason as text for the log.
     Deadline(&'static str),
     /// Other connections need the memory held for the peer.
-    TooSlow(TooSlow),
+    TooSlow(SlowPeerReport),
 }
 
-impl Monitor {
+impl ConnectionMonitor {
     /// Stores the waker of the connection's task, unless it is stored already. The event loop wakes the task to close the
     /// connection.
     pub fn set_waker(&self, cx: &Context<'_>) {
         self.waker.borrow_mut().get_or_insert_with(|| cx.waker().clone());
     }
 
-    pub fn phase(&self) -> Phase {
+    pub fn phase(&self) -> ConnectionPhase {
         self.phase.get()
     }
 
@@ -88,7 +88,7 @@ impl Monitor {
 
     /// Returns whether the connection waits for its peer to send or to read.
     fn is_peer_awaited(&self) -> bool {
-        matches!(self.phase.get(), Phase::PartialFrame | Phase::Sending)
+        matches!(self.phase.get(), ConnectionPhase::PartialFrame | ConnectionPhase::Sending)
     }
 
     fn wake(&self) {
@@ -99,12 +99,12 @@ impl Monitor {
 }
 
 /// The connections of one event loop, and their deadlines.
-pub(crate) struct Registry {
+pub(crate) struct ConnectionRegistry {
     /// The number of sweeps so far, which serves as a coarse clock.
     tick: Cell<u32>,
     period: Duration,
     deadlines: Deadlines,
-    monitors: RefCell<Vec<Weak<Monitor>>>,
+    monitors: RefCell<Vec<Weak<ConnectionMonitor>>>,
     open: Cell<usize>,
     is_draining: Cell<bool>,
     emptied: Notify,
@@ -117,14 +117,14 @@ struct Deadlines {
     write: u32,
 }
 
-impl Registry {
-    pub fn new(config: &Config) -> Registry {
+impl ConnectionRegistry {
+    pub fn new(config: &Config) -> ConnectionRegistry {
         let shortest = config.idle.min(config.write_deadline).min(config.handshake);
         let period = (shortest / 4).min(config.sweep).max(PERIOD_MIN);
         // Rounded up, and compared with `>`: a deadline that starts just before a sweep still lasts its whole time.
         let ticks =
             |deadline: Duration| (deadline.as_millis() / period.as_millis()).try_into().unwrap_or(u32::MAX - 1) + 1;
-        Registry {
+        ConnectionRegistry {
             tick: Cell::new(0),
             period,
             deadlines: Deadlines {
@@ -139,16 +139,16 @@ impl Registry {
         }
     }
 
-    /// Adds a new connection, whose deadlines are checked from now on. The caller must call [`Registry::remove`] when the
+    /// Adds a new connection, whose deadlines are checked from now on. The caller must call [`ConnectionRegistry::remove`] when the
     /// connection ends.
-    pub fn add(&self) -> Rc<Monitor> {
-        let monitor = Rc::new(Monitor {
-            phase: Cell::new(Phase::Idle),
+    pub fn add(&self) -> Rc<ConnectionMonitor> {
+        let monitor = Rc::new(ConnectionMonitor {
+            phase: Cell::new(ConnectionPhase::Idle),
             since: Cell::new(self.tick.get()),
             untrusted_since: Cell::new(None),
             close_cause: Cell::new(None),
             waker: RefCell::default(),
-            throughput: Throughput::default(),
+            throughput: PeerThroughput::default(),
         });
         self.monitors.borrow_mut().push(Rc::downgrade(&monitor));
         self.open.set(self.open.get() + 1);
@@ -164,17 +164,16 @@ impl Registry {
     }
 
     /// Sets the phase of a connection and restarts its deadline.
-    pub fn start_phase(&self, monitor: &Monitor, phase: Phase) {
+    pub fn start_phase(&self, monitor: &ConnectionMonitor, phase: ConnectionPhase) {
         monitor.phase.set(phase);
         monitor.since.set(self.tick.get());
     }
 
     /// Begins the deadline for the login of the connection's client.
-    pub fn distrust(&self, monitor: &Monitor) {
+    pub fn distrust(&self, monitor: &ConnectionMonitor) {
         monitor.untrusted_since.set(Some(self.tick.get()));
     }
 
-    /// Returns the number of sweeps so far, which serves as a coarse clock.
     pub fn tick(&self) -> u32 {
         self.tick.get()
     }
@@ -189,7 +188,7 @@ impl Registry {
     pub async fn drain(&self, grace: Duration) {
         self.is_draining.set(true);
         // Idle connections wait for their sockets and would not see the flag.
-        self.for_each(Monitor::wake);
+        self.for_each(ConnectionMonitor::wake);
         if tokio::time::timeout(grace, self.wait_empty()).await.is_err() {
             self.for_each(|monitor| monitor.close(CloseCause::Deadline("the broker has shut down")));
             // `close` only wakes the tasks; they still have to run to their end.
@@ -199,7 +198,7 @@ impl Registry {
 
     /// Closes, once per period, the connections whose deadline has passed and, while memory from `budget` is short, those that
     /// are too slow.
-    pub async fn sweep_forever(&self, budget: &Budget) {
+    pub async fn sweep_forever(&self, budget: &MemoryBudget) {
         let mut ticks = tokio::time::interval(self.period);
         // Deadlines count sweeps. A burst of missed ones after a stall would close peers that had no time to act.
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -224,7 +223,7 @@ impl Registry {
     }
 
     /// Returns the reason to close a connection whose deadline has passed; `None` if it has not.
-    fn passed_deadline(&self, monitor: &Monitor) -> Option<&'static str> {
+    fn passed_deadline(&self, monitor: &ConnectionMonitor) -> Option<&'static str> {
         let age = self.tick.get().wrapping_sub(monitor.since.get());
         let untrusted = monitor.untrusted_since.get().map(|since| self.tick.get().wrapping_sub(since));
         // In every phase and in spite of progress, or a client could stay without a login by sending a byte now and
@@ -233,10 +232,12 @@ impl Registry {
             return Some("the client took too long to log in");
         }
         match monitor.phase.get() {
-            Phase::Handshake if age > self.deadlines.handshake => Some("the peer took too long"),
-            Phase::Idle | Phase::PartialFrame if age > self.deadlines.idle => Some("idle for too long"),
-            Phase::Sending if age > self.deadlines.write => Some("the peer takes no bytes"),
-            Phase::WaitingForFinishedPeer if age > self.deadlines.write => {
+            ConnectionPhase::Handshake if age > self.deadlines.handshake => Some("the peer took too long"),
+            ConnectionPhase::Idle | ConnectionPhase::PartialFrame if age > self.deadlines.idle => {
+                Some("idle for too long")
+            }
+            ConnectionPhase::Sending if age > self.deadlines.write => Some("the peer takes no bytes"),
+            ConnectionPhase::WaitingForFinishedPeer if age > self.deadlines.write => {
                 Some("the peer has finished sending, and its response took too long")
             }
             _ => None,
@@ -250,7 +251,7 @@ impl Registry {
         }
     }
 
-    fn for_each(&self, visit: impl Fn(&Monitor)) {
+    fn for_each(&self, visit: impl Fn(&ConnectionMonitor)) {
         for monitor in self.monitors.borrow().iter().filter_map(Weak::upgrade) {
             visit(&monitor);
         }
@@ -259,14 +260,14 @@ impl Registry {
 
 /// Limits the warnings about connections, so that peers cannot fill the disk with log lines.
 #[derive(Default)]
-pub(crate) struct WarningLimit {
+pub(crate) struct WarningRateLimit {
     tick: Cell<u32>,
     /// The number of warnings about connections since the last sweep, those that were not logged
     /// included.
     logged: Cell<u32>,
 }
 
-impl WarningLimit {
+impl WarningRateLimit {
     /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of sweeps so
     /// far; after each, a few more warnings are allowed.
     pub fn allow(&self, tick: u32) -> bool {

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::connection::cold_reads::ColdReads;
-use crate::connection::deadlines::{Registry, WarningLimit};
-use crate::memory::buffer_pool::Buffers;
+use crate::connection::cold_reads::ColdReadPool;
+use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
+use crate::memory::buffer_pool::BufferPool;
 use crate::socket::tls_buffers::TlsBuffers;
 use crate::{Config, LoopStats};
 
@@ -13,10 +13,10 @@ use crate::{Config, LoopStats};
 pub(crate) struct LoopContext {
     pub config: Arc<Config>,
     pub stats: Arc<LoopStats>,
-    pub buffers: Rc<Buffers>,
+    pub buffers: Rc<BufferPool>,
     pub tls_buffers: Rc<TlsBuffers>,
-    pub registry: Registry,
+    pub registry: ConnectionRegistry,
     /// The threads that read from the disk. All event loops share them.
-    pub cold_reads: Arc<ColdReads>,
-    pub warning_limit: WarningLimit,
+    pub cold_reads: Arc<ColdReadPool>,
+    pub warning_limit: WarningRateLimit,
 }

@@ -5,8 +5,8 @@ use std::task::{Context, Poll};
 
 use crate::loop_stats::LoopStats;
 use crate::outbox::page_cache_probe::PageCacheProbe;
-use crate::outbox::{Outbox, Segment};
-use crate::socket::plain_stream::Sent;
+use crate::outbox::{Outbox, OutboxPart};
+use crate::socket::plain_stream::SendResult;
 use crate::socket::stream::Stream;
 use crate::socket::{SendStep, Socket};
 
@@ -49,7 +49,7 @@ fn send_segment(
     match outbox.segment() {
         // An encrypted stream may hold the rest of the last write.
         None => stream.flush().map(|()| SendStep::Done),
-        Some(Segment::Bytes { bytes, is_before_file }) => {
+        Some(OutboxPart::Bytes { bytes, is_before_file }) => {
             // The head of a response may share a packet with the body that follows, unless the body must wait for the disk.
             let sent = stream.send(bytes, is_before_file && !needs_disk)?;
             // The socket may have taken only a part; the rest stays in the outbox.
@@ -58,8 +58,8 @@ fn send_segment(
             Ok(next_step(&sent))
         }
         // `sendfile` would block the event loop. The caller has the range read on another thread.
-        Some(Segment::File(_)) if needs_disk => Ok(SendStep::Done),
-        Some(Segment::File(slice)) => {
+        Some(OutboxPart::File(_)) if needs_disk => Ok(SendStep::Done),
+        Some(OutboxPart::File(slice)) => {
             let sent = stream.send_file(slice, outbox.cached_len())?;
             // The size of the response has left already, so the connection can only be closed.
             if sent.len == 0 {
@@ -78,6 +78,6 @@ fn send_segment(
     }
 }
 
-fn next_step(sent: &Sent) -> SendStep {
+fn next_step(sent: &SendResult) -> SendStep {
     if sent.is_full { SendStep::SocketFull } else { SendStep::Continue }
 }

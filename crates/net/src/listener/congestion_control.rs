@@ -16,7 +16,7 @@ const UNPACED: &str = "reno";
 
 /// The congestion control for the connections of one listener.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Congestion {
+pub(crate) enum CongestionControl {
     /// All connections use the system's default congestion control.
     SystemDefault,
     /// All connections start with Reno, because pacing cannot be ended on a connection that started with it. Connections from
@@ -24,22 +24,23 @@ pub(crate) enum Congestion {
     RenoWithinMachine { system_default: String },
 }
 
-impl Congestion {
+impl CongestionControl {
     /// Chooses the congestion control for the connections of a listener, and sets it on the listener, from which they inherit it:
     /// Reno if the system's default is BBR, which paces connections, and can be restored later; otherwise the default. Returns
-    /// the choice, which [`Congestion::apply`] needs for each connection.
-    pub fn prepare(listener: &TcpListener) -> Congestion {
-        tcp_congestion(listener).map_or(Congestion::SystemDefault, |system| Congestion::with_default(listener, system))
+    /// the choice, which [`CongestionControl::apply`] needs for each connection.
+    pub fn prepare(listener: &TcpListener) -> CongestionControl {
+        tcp_congestion(listener)
+            .map_or(CongestionControl::SystemDefault, |system| CongestionControl::with_default(listener, system))
     }
 
-    fn with_default(listener: &TcpListener, system_default: String) -> Congestion {
+    fn with_default(listener: &TcpListener, system_default: String) -> CongestionControl {
         // The listener is changed last: without a way back, remote peers would be left with Reno.
         let is_replaced = is_paced(&system_default)
             && can_be_restored(&system_default)
             && set_tcp_congestion(listener, UNPACED).is_ok();
         match is_replaced {
-            true => Congestion::RenoWithinMachine { system_default },
-            false => Congestion::SystemDefault,
+            true => CongestionControl::RenoWithinMachine { system_default },
+            false => CongestionControl::SystemDefault,
         }
     }
 
@@ -49,7 +50,7 @@ impl Congestion {
     /// The system refuses its own default.
     pub fn apply(&self, stream: &TcpStream, peer: SocketAddr) -> io::Result<()> {
         match self {
-            Congestion::RenoWithinMachine { system_default } if !is_local(stream, peer) => {
+            CongestionControl::RenoWithinMachine { system_default } if !is_local(stream, peer) => {
                 Ok(set_tcp_congestion(stream, system_default)?)
             }
             _ => Ok(()),

@@ -10,7 +10,7 @@ use tokio::runtime::RuntimeMetrics;
 use tokio::time::Instant;
 
 use crate::admission::connection_counts::AcceptedConnection;
-use crate::loop_inbox::Inbox;
+use crate::loop_inbox::LoopInbox;
 
 /// The load above which an event loop gets no further connection while another one is below it.
 const FULL_LOAD: f64 = 0.7;
@@ -22,14 +22,14 @@ const SAMPLE_PERIOD_MIN: Duration = Duration::from_millis(100);
 
 /// The event loops with their loads, by which one is chosen for each new connection.
 #[derive(Debug)]
-pub(crate) struct Placement {
+pub(crate) struct LoopPlacement {
     loops: Vec<LoopLoad>,
     sampled_at: Instant,
 }
 
 #[derive(Debug)]
 struct LoopLoad {
-    inbox: Arc<Inbox>,
+    inbox: Arc<LoopInbox>,
     metrics: RuntimeMetrics,
     /// The total time that the event loop had worked when its load was last measured.
     busy: Duration,
@@ -38,10 +38,10 @@ struct LoopLoad {
     load: f64,
 }
 
-impl Placement {
-    pub fn new(loops: impl IntoIterator<Item = (Arc<Inbox>, RuntimeMetrics)>) -> Placement {
+impl LoopPlacement {
+    pub fn new(loops: impl IntoIterator<Item = (Arc<LoopInbox>, RuntimeMetrics)>) -> LoopPlacement {
         let idle = |(inbox, metrics)| LoopLoad { inbox, metrics, busy: Duration::ZERO, load: 0.0 };
-        Placement { loops: loops.into_iter().map(idle).collect(), sampled_at: Instant::now() }
+        LoopPlacement { loops: loops.into_iter().map(idle).collect(), sampled_at: Instant::now() }
     }
 
     /// Measures the load of the event loops, unless the last measurement is less than 100 ms old.

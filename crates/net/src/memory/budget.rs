@@ -16,7 +16,7 @@ const LARGE_FRAMES_SHARE_DIVISOR: u64 = 4;
 
 /// The memory that the connections of all event loops may hold together, in a share for each [`MemoryUse`].
 #[derive(Debug)]
-pub(crate) struct Budget {
+pub(crate) struct MemoryBudget {
     small_frame_max: u64,
     shares: [BudgetShare; 3],
 }
@@ -31,20 +31,19 @@ pub(crate) enum MemoryUse {
 }
 
 /// A number of bytes that a connection holds and that are charged to a share of the memory budget. Dropping it releases them.
-pub(crate) struct Charge {
-    budget: Arc<Budget>,
+pub(crate) struct BudgetCharge {
+    budget: Arc<MemoryBudget>,
     purpose: MemoryUse,
     bytes: usize,
 }
 
-impl Charge {
+impl BudgetCharge {
     /// Charges `bytes` to the share of the memory budget for `purpose` at once, even if the share has too few left.
-    pub fn new(budget: &Arc<Budget>, purpose: MemoryUse, bytes: usize) -> Charge {
+    pub fn new(budget: &Arc<MemoryBudget>, purpose: MemoryUse, bytes: usize) -> BudgetCharge {
         budget.share(purpose).charge(bytes);
-        Charge { budget: Arc::clone(budget), purpose, bytes }
+        BudgetCharge { budget: Arc::clone(budget), purpose, bytes }
     }
 
-    /// Changes the number of charged bytes.
     pub fn change_to(&mut self, bytes: usize) {
         let share = self.budget.share(self.purpose);
         match bytes.checked_sub(self.bytes) {
@@ -56,19 +55,19 @@ impl Charge {
     }
 }
 
-impl Drop for Charge {
+impl Drop for BudgetCharge {
     fn drop(&mut self) {
         self.budget.share(self.purpose).release(self.bytes);
     }
 }
 
-impl Budget {
+impl MemoryBudget {
     /// Creates a budget of `bytes` for request frames, and as much again for responses.
-    pub fn new(bytes: u64) -> Budget {
+    pub fn new(bytes: u64) -> MemoryBudget {
         let large = bytes / LARGE_FRAMES_SHARE_DIVISOR;
         // In the order of `MemoryUse`, which is the index.
         let shares = [bytes - large, large, bytes].map(BudgetShare::new);
-        Budget { small_frame_max: bytes / LARGE_FRAME_DIVISOR, shares }
+        MemoryBudget { small_frame_max: bytes / LARGE_FRAME_DIVISOR, shares }
     }
 
     /// Returns the purpose under which the memory for a request frame of `frame_len` bytes is charged: a small or a large frame.
@@ -76,7 +75,6 @@ impl Budget {
         if frame_len as u64 <= self.small_frame_max { MemoryUse::SmallFrames } else { MemoryUse::LargeFrames }
     }
 
-    /// Returns the share of the budget for `purpose`.
     pub fn share(&self, purpose: MemoryUse) -> &BudgetShare {
         &self.shares[purpose as usize]
     }
@@ -93,9 +91,9 @@ mod tests {
 
     #[test]
     fn a_charge_releases_as_many_bytes_as_it_has_last() {
-        let budget = Arc::new(Budget::new(1000));
+        let budget = Arc::new(MemoryBudget::new(1000));
         let free = || budget.share(MemoryUse::Responses).free();
-        let mut charge = Charge::new(&budget, MemoryUse::Responses, 100);
+        let mut charge = BudgetCharge::new(&budget, MemoryUse::Responses, 100);
         for (bytes, left) in [(700, 300), (50, 950), (50, 950), (1200, -200)] {
             charge.change_to(bytes);
             assert_eq!(free(), left);

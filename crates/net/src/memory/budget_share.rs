@@ -23,7 +23,7 @@ pub(crate) struct BudgetShare {
     next_age: AtomicU64,
     /// `true` while request frames wait for memory from the share, or one of them may exceed the share until it is complete.
     is_short: AtomicBool,
-    queue: Mutex<Queue>,
+    queue: Mutex<FrameWaitQueue>,
 }
 
 /// The age of a request frame: a number that grows with each frame that needs memory, so the smaller is the older.
@@ -31,7 +31,7 @@ pub(crate) struct BudgetShare {
 pub(crate) struct FrameAge(u64);
 
 #[derive(Debug, Default)]
-struct Queue {
+struct FrameWaitQueue {
     waiting: BTreeMap<FrameAge, WaitingFrame>,
     /// The request frame that may exceed the share of the memory budget until it is complete; `None` if there is none.
     overdraft: Option<FrameAge>,
@@ -50,7 +50,6 @@ struct WaitingFrame {
 type Shortage = Option<(FrameAge, usize)>;
 
 impl BudgetShare {
-    /// Creates a share of `bytes` of the memory budget.
     pub fn new(bytes: u64) -> BudgetShare {
         BudgetShare {
             free: AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX)),
@@ -159,7 +158,7 @@ impl BudgetShare {
     }
 
     /// Removes a request frame from the queue for memory, and wakes the oldest frame left, which tries again to reserve memory.
-    fn unqueue(&self, queue: &mut Queue, age: FrameAge) {
+    fn unqueue(&self, queue: &mut FrameWaitQueue, age: FrameAge) {
         queue.waiting.remove(&age);
         // One release may be enough for several frames, so each frame that leaves the queue wakes the next.
         queue.wake_oldest();
@@ -172,12 +171,12 @@ impl BudgetShare {
         self.free.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
     }
 
-    fn queue(&self) -> MutexGuard<'_, Queue> {
+    fn queue(&self) -> MutexGuard<'_, FrameWaitQueue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Queue {
+impl FrameWaitQueue {
     /// Wakes the oldest request frame that waits for memory, unless that was done already. If the frame still has to wait, it
     /// queues again with a new waker.
     fn wake_oldest(&mut self) {

@@ -4,7 +4,7 @@ use std::cell::{RefCell, RefMut};
 use std::sync::Arc;
 
 use crate::Outbox;
-use crate::memory::budget::Budget;
+use crate::memory::budget::MemoryBudget;
 
 /// The size of the buffer that all connections of an event loop read into, in bytes: large enough for several requests per
 /// `recv`, small enough to stay in the core's cache.
@@ -19,17 +19,17 @@ const SPARES_MAX: usize = 16;
 const OUTBOXES_MAX: usize = 4;
 
 /// The memory that the connections of one event loop borrow while they need it.
-pub(crate) struct Buffers {
-    pub budget: Arc<Budget>,
+pub(crate) struct BufferPool {
+    pub budget: Arc<MemoryBudget>,
     read_buffer: RefCell<Box<[u8]>>,
     spares: RefCell<Vec<Vec<u8>>>,
     #[expect(clippy::vec_box, reason = "a connection without responses holds 8 bytes instead of an outbox")]
     outboxes: RefCell<Vec<Box<Outbox>>>,
 }
 
-impl Buffers {
-    pub fn new(budget: Arc<Budget>) -> Buffers {
-        Buffers {
+impl BufferPool {
+    pub fn new(budget: Arc<MemoryBudget>) -> BufferPool {
+        BufferPool {
             budget,
             read_buffer: RefCell::new(vec![0; READ_BUFFER_BYTES].into_boxed_slice()),
             spares: RefCell::default(),

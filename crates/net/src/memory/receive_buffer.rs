@@ -7,10 +7,10 @@
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 
-use crate::frames::{BadSize, PREFIX_LEN, frame_len, split};
+use crate::frames::{BadFrameSize, PREFIX_LEN, frame_len, split};
 use crate::memory::budget::MemoryUse;
 use crate::memory::budget_share::FrameAge;
-use crate::memory::buffer_pool::Buffers;
+use crate::memory::buffer_pool::BufferPool;
 
 /// The size up to which a receive buffer grows without waiting for the memory budget, in bytes. So large requests never keep
 /// small ones waiting.
@@ -27,7 +27,7 @@ const STEP_BYTES: usize = 1 << 20;
 
 /// The received bytes of one connection that are not handled yet. An empty buffer owns no memory.
 pub(crate) struct ReceiveBuffer {
-    buffers: Rc<Buffers>,
+    buffers: Rc<BufferPool>,
     max_frame_bytes: u32,
     /// The memory of the buffer, initialised over its whole length. The unhandled bytes are `start..end`.
     bytes: Vec<u8>,
@@ -41,12 +41,11 @@ pub(crate) struct ReceiveBuffer {
 }
 
 impl ReceiveBuffer {
-    pub fn new(buffers: Rc<Buffers>, max_frame_bytes: u32) -> ReceiveBuffer {
+    pub fn new(buffers: Rc<BufferPool>, max_frame_bytes: u32) -> ReceiveBuffer {
         let (bytes, charged_to) = (Vec::new(), MemoryUse::SmallFrames);
         ReceiveBuffer { buffers, max_frame_bytes, bytes, charged_to, start: 0, end: 0, reservation: None }
     }
 
-    /// Sets the size of the largest accepted frame, in bytes.
     pub fn set_max_frame_bytes(&mut self, max_frame_bytes: u32) {
         self.max_frame_bytes = max_frame_bytes;
     }
@@ -55,7 +54,6 @@ impl ReceiveBuffer {
         self.start == self.end
     }
 
-    /// Returns the received bytes that are not handled yet.
     pub fn unhandled(&self) -> &[u8] {
         &self.bytes[self.start..self.end]
     }
@@ -124,7 +122,7 @@ impl ReceiveBuffer {
     }
 
     /// Completes the partial frame, if there is one, with bytes from the front of `from`, and returns the number of bytes taken.
-    pub fn complete_frame(&mut self, from: &[u8]) -> Result<usize, BadSize> {
+    pub fn complete_frame(&mut self, from: &[u8]) -> Result<usize, BadFrameSize> {
         let mut taken = 0;
         // Two rounds if the size prefix is incomplete: only the prefix tells how much is missing.
         while !self.is_empty() && taken < from.len() {

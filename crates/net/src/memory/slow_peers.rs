@@ -19,7 +19,7 @@ const HELD_BYTES_MIN: usize = 1 << 10;
 
 /// The traffic of one connection, and the memory held for its peer.
 #[derive(Default)]
-pub(crate) struct Throughput {
+pub(crate) struct PeerThroughput {
     /// The number of bytes sent and received on the connection so far.
     total_bytes: Cell<u64>,
     /// The values of `total_bytes` at the last two checks of the connection, the latest first, from which the throughput is
@@ -33,13 +33,13 @@ pub(crate) struct Throughput {
 pub(crate) struct HeldMemory {
     /// The number of bytes held for the peer, for each [`MemoryUse`].
     pub bytes: [usize; 3],
-    /// The value of [`Throughput::total_bytes`] when the broker began to hold the memory. Only later bytes count for the peer's
+    /// The value of [`PeerThroughput::total_bytes`] when the broker began to hold the memory. Only later bytes count for the peer's
     /// throughput.
     pub since: u64,
 }
 
 impl HeldMemory {
-    /// Creates the record of `bytes` held for a partial request. `since` is the value of [`Throughput::total_bytes`] when the
+    /// Creates the record of `bytes` held for a partial request. `since` is the value of [`PeerThroughput::total_bytes`] when the
     /// broker began to hold them.
     pub fn new((purpose, bytes): (MemoryUse, usize), since: u64) -> HeldMemory {
         let mut held = HeldMemory { since, ..HeldMemory::default() };
@@ -56,16 +56,16 @@ impl HeldMemory {
 
 /// The figures that made a peer too slow to stay connected, for the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TooSlow {
+pub(crate) struct SlowPeerReport {
     pub held_bytes: usize,
     pub bytes_per_second: u64,
     /// The time for which other connections have waited for memory.
     pub shortage: Duration,
 }
 
-impl fmt::Display for TooSlow {
+impl fmt::Display for SlowPeerReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let TooSlow { held_bytes, bytes_per_second, shortage } = self;
+        let SlowPeerReport { held_bytes, bytes_per_second, shortage } = self;
         write!(
             f,
             "held {held_bytes} bytes at {bytes_per_second} B/s while others waited for memory, for {shortage:.1?}"
@@ -73,23 +73,20 @@ impl fmt::Display for TooSlow {
     }
 }
 
-impl Throughput {
+impl PeerThroughput {
     /// Counts bytes that were sent or received on the connection.
     pub fn add(&self, bytes: usize) {
         self.total_bytes.set(self.total_bytes.get() + bytes as u64);
     }
 
-    /// Returns the number of bytes sent and received on the connection so far.
     pub fn total_bytes(&self) -> u64 {
         self.total_bytes.get()
     }
 
-    /// Records the memory that is held for the peer while the broker waits for it to send or to read.
     pub fn set_held(&self, held: HeldMemory) {
         self.held.set(held);
     }
 
-    /// Returns the memory held for the peer while the broker waits for it.
     pub fn held(&self) -> HeldMemory {
         self.held.get()
     }
@@ -107,11 +104,11 @@ impl Throughput {
 
 /// Returns the figures for the log if a peer with this throughput must be closed; `None` if it may stay. `shortages` has for each
 /// [`MemoryUse`] the time for which others have waited for memory.
-pub(crate) fn too_slow(held: HeldMemory, bytes_per_second: u64, shortages: [Duration; 3]) -> Option<TooSlow> {
+pub(crate) fn too_slow(held: HeldMemory, bytes_per_second: u64, shortages: [Duration; 3]) -> Option<SlowPeerReport> {
     held.bytes.into_iter().zip(shortages).find_map(|(held_bytes, shortage)| {
         let least = u128::from(THROUGHPUT_RISE) * shortage.as_millis() / 1000;
         let is_slow = held_bytes >= HELD_BYTES_MIN && u128::from(bytes_per_second) < least;
-        is_slow.then_some(TooSlow { held_bytes, bytes_per_second, shortage })
+        is_slow.then_some(SlowPeerReport { held_bytes, bytes_per_second, shortage })
     })
 }
 
@@ -150,7 +147,7 @@ mod tests {
 
     #[test]
     fn the_throughput_is_measured_over_two_sweeps() {
-        let throughput = Throughput::default();
+        let throughput = PeerThroughput::default();
         throughput.add(1000);
         throughput.set_held(HeldMemory::new((MemoryUse::SmallFrames, 5000), throughput.total_bytes() + 1));
         throughput.add(5000);

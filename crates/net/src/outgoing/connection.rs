@@ -26,7 +26,7 @@ use super::address::Address;
 use super::connect_options::ConnectOptions;
 use super::error::{CallError, ConnectError};
 use super::response_frame::ResponseFrame;
-use super::sasl_login::{EncodedRequest, LogIn, Progress, Sasl};
+use super::sasl_login::{EncodedRequest, LoginError, LoginExchange, LoginProgress, Sasl};
 use super::tls_client::Tls;
 
 /// The number of requests that may wait to be written, and of those that may wait for a response. Further calls wait until there
@@ -46,22 +46,21 @@ pub struct Connection {
     request_timeout: Duration,
     versions: Vec<ApiVersion>,
     next_correlation_id: AtomicI32,
-    requests: mpsc::Sender<Order>,
+    requests: mpsc::Sender<WriterCommand>,
     tasks: [AbortHandle; 2],
     /// `true` as soon as a call finds that the connection has failed. The tasks end a moment later.
     has_failed: AtomicBool,
 }
 
 /// An order for the writer task.
-enum Order {
-    /// Sends a request.
+enum WriterCommand {
     Send(OutgoingRequest),
     /// Logs in again when the session is about to expire.
-    Renew(Renewal),
+    Renew(Reauthentication),
 }
 
 /// The facts with which the writer task logs in again (KIP-368).
-struct Renewal {
+struct Reauthentication {
     sasl: Sasl,
     client_id: String,
     /// The highest version of SaslAuthenticate that the broker supports.
@@ -75,11 +74,11 @@ struct Renewal {
 struct OutgoingRequest {
     frame: Vec<u8>,
     correlation_id: i32,
-    completion: Completion,
+    completion: CallCompletion,
 }
 
 /// The event that completes a call: the response, or for Produce with `acks=0`, which has no response, the end of the write.
-enum Completion {
+enum CallCompletion {
     Response(oneshot::Sender<Result<Vec<u8>, CallError>>),
     Written(oneshot::Sender<()>),
 }
@@ -156,10 +155,10 @@ impl Connection {
 
     /// Logs in, and has the writer task repeat that before the session expires.
     async fn log_in(&self, sasl: &Sasl) -> Result<(), ConnectError> {
-        let refused = |reason: String| refused_login(&self.address, reason);
+        let refused = |reason| refused_login(&self.address, reason);
         let known = self.versions.iter().find(|api| api.api_key == ApiKey::SASL_AUTHENTICATE.0);
         let max_version = known.map(|api| api.max_version);
-        let mut login = LogIn::new(sasl, &self.client_id, max_version).map_err(refused)?;
+        let mut login = LoginExchange::new(sasl, &self.client_id, max_version).map_err(refused)?;
         loop {
             let EncodedRequest { api, version, correlation_id, frame } = login.request();
             let response = self.call_encoded(api, version, (correlation_id, frame), Duration::ZERO).await;
@@ -170,12 +169,13 @@ impl Connection {
                     ConnectError::Io { address: self.address.clone(), source: io::Error::other(error.to_string()) }
                 }
             })?;
-            if let Progress::Done(lifetime) = login.receive(&response).map_err(refused)? {
+            if let LoginProgress::Done(lifetime) = login.receive(&response).map_err(refused)? {
                 let Some(lifetime) = lifetime else { return Ok(()) };
                 let (sasl, client_id, address) = (sasl.clone(), self.client_id.clone(), self.address.clone());
-                let renewal = Renewal { sasl, client_id, max_version, address, due: Some(Instant::now() + lifetime) };
+                let renewal =
+                    Reauthentication { sasl, client_id, max_version, address, due: Some(Instant::now() + lifetime) };
                 // Fails when the connection has ended, which the next call finds.
-                let _ = self.requests.send(Order::Renew(renewal)).await;
+                let _ = self.requests.send(WriterCommand::Renew(renewal)).await;
                 return Ok(());
             }
         }
@@ -204,7 +204,7 @@ impl Connection {
         let (requests, outgoing) = mpsc::channel(QUEUE_LEN);
         let (awaiting, awaited) = mpsc::channel(QUEUE_LEN);
         let (max_bytes, tls) = (options.max_response_bytes, options.protection.tls.clone());
-        let reader = Reader { address: address.clone(), max_bytes, tls, read, last_len: 0 };
+        let reader = ResponseReader { address: address.clone(), max_bytes, tls, read, last_len: 0 };
         let tasks = [
             tokio::spawn(write_requests(write, outgoing, awaiting)).abort_handle(),
             tokio::spawn(reader.read_responses(awaited)).abort_handle(),
@@ -330,9 +330,9 @@ impl Connection {
         let version = self.version_of::<Q>(ceiling)?;
         let (correlation_id, frame) = self.encode(version, request);
         let (answer, answered) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: Completion::Response(answer) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Response(answer) };
         let (api, begun, after) = (Q::API_KEY, Instant::now(), self.request_timeout + extra_time);
-        match timeout(after, self.requests.send(Order::Send(sent))).await {
+        match timeout(after, self.requests.send(WriterCommand::Send(sent))).await {
             Ok(Ok(())) => Ok(PendingResponse { connection: Arc::clone(self), answered, api, version, begun, after }),
             _ => {
                 self.close();
@@ -353,7 +353,7 @@ impl Connection {
         let version = self.version_of::<Q>(ceiling)?;
         let (correlation_id, frame) = self.encode(version, request);
         let (written, done) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: Completion::Written(written) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Written(written) };
         self.exchange(Q::API_KEY, sent, done, Duration::ZERO).await
     }
 
@@ -378,7 +378,7 @@ impl Connection {
         let closed = || self.failed_with(CallError::Closed { address: self.address.clone(), api });
         let after = self.request_timeout + extra_time;
         let exchange = async {
-            self.requests.send(Order::Send(sent)).await.map_err(|_| closed())?;
+            self.requests.send(WriterCommand::Send(sent)).await.map_err(|_| closed())?;
             completion.await.map_err(|_| closed())
         };
         timeout(after, exchange).await.unwrap_or_else(|_| {
@@ -432,7 +432,7 @@ impl Connection {
         extra_time: Duration,
     ) -> Result<ResponseFrame, CallError> {
         let (answer, answered) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: Completion::Response(answer) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Response(answer) };
         let frame = self.exchange(api, sent, answered, extra_time).await?.map_err(|error| self.failed_with(error))?;
         Ok(ResponseFrame { frame: frame.into(), api, version, address: self.address.clone() })
     }
@@ -476,17 +476,16 @@ fn refused_at_start(address: &Address, error: CallError, tls: Option<&Tls>) -> C
     }
 }
 
-/// Returns the error for a broker that refuses the login of this process.
-fn refused_login(address: &Address, reason: String) -> ConnectError {
+fn refused_login(address: &Address, reason: LoginError) -> ConnectError {
     ConnectError::Io { address: address.clone(), source: io::Error::new(io::ErrorKind::PermissionDenied, reason) }
 }
 
 async fn write_requests(
     mut write: impl AsyncWrite + Unpin,
-    mut outgoing: mpsc::Receiver<Order>,
+    mut outgoing: mpsc::Receiver<WriterCommand>,
     awaiting: mpsc::Sender<AwaitedResponse>,
 ) {
-    let mut renewal: Option<Renewal> = None;
+    let mut renewal: Option<Reauthentication> = None;
     loop {
         let next = tokio::select! {
             next = outgoing.recv() => next,
@@ -494,8 +493,8 @@ async fn write_requests(
             () = awaiting.closed() => None,
         };
         let OutgoingRequest { frame, correlation_id, completion } = match next {
-            Some(Order::Send(request)) => request,
-            Some(Order::Renew(next)) => {
+            Some(WriterCommand::Send(request)) => request,
+            Some(WriterCommand::Renew(next)) => {
                 renewal = Some(next);
                 continue;
             }
@@ -505,18 +504,19 @@ async fn write_requests(
         if let Some(renewal) = renewal.as_mut().filter(|renewal| renewal.is_due())
             && let Err(reason) = renewal.log_in(&mut write, &awaiting).await
         {
-            tracing::warn!(address = %renewal.address, reason, "the connection ends, because the client can't log in again");
+            let (address, reason) = (&renewal.address, reason.to_string());
+            tracing::warn!(%address, reason, "the connection ends, because the client can't log in again");
             return;
         }
         let written = match completion {
-            Completion::Response(answer) => {
+            CallCompletion::Response(answer) => {
                 // Before the write, so that the reader knows of the request when its response comes.
                 if awaiting.send(AwaitedResponse { correlation_id, answer }).await.is_err() {
                     return;
                 }
                 None
             }
-            Completion::Written(written) => Some(written),
+            CallCompletion::Written(written) => Some(written),
         };
         // An encrypted stream may keep the last bytes until it is flushed.
         if write.write_all(&frame).await.is_err() || write.flush().await.is_err() {
@@ -527,7 +527,7 @@ async fn write_requests(
     }
 }
 
-impl Renewal {
+impl Reauthentication {
     fn is_due(&self) -> bool {
         self.due.is_some_and(|due| Instant::now() >= due)
     }
@@ -537,18 +537,18 @@ impl Renewal {
         &mut self,
         write: &mut (impl AsyncWrite + Unpin),
         awaiting: &mpsc::Sender<AwaitedResponse>,
-    ) -> Result<(), String> {
-        let closed = || "the connection was closed".to_owned();
-        let mut login = LogIn::new(&self.sasl, &self.client_id, self.max_version)?;
+    ) -> Result<(), LoginError> {
+        let closed = || LoginError::new("the connection was closed");
+        let mut login = LoginExchange::new(&self.sasl, &self.client_id, self.max_version)?;
         loop {
             let EncodedRequest { api, version, correlation_id, frame } = login.request();
             let (answer, answered) = oneshot::channel();
             awaiting.send(AwaitedResponse { correlation_id, answer }).await.map_err(|_| closed())?;
-            write.write_all(&frame).await.map_err(|error| error.to_string())?;
-            write.flush().await.map_err(|error| error.to_string())?;
-            let frame = answered.await.map_err(|_| closed())?.map_err(|error| error.to_string())?;
+            write.write_all(&frame).await.map_err(LoginError::new)?;
+            write.flush().await.map_err(LoginError::new)?;
+            let frame = answered.await.map_err(|_| closed())?.map_err(LoginError::new)?;
             let response = ResponseFrame { frame: frame.into(), api, version, address: self.address.clone() };
-            if let Progress::Done(lifetime) = login.receive(&response)? {
+            if let LoginProgress::Done(lifetime) = login.receive(&response)? {
                 self.due = lifetime.map(|lifetime| Instant::now() + lifetime);
                 return Ok(());
             }
@@ -556,7 +556,7 @@ impl Renewal {
     }
 }
 
-struct Reader<R> {
+struct ResponseReader<R> {
     address: Address,
     max_bytes: usize,
     tls: Option<Tls>,
@@ -564,7 +564,7 @@ struct Reader<R> {
     last_len: usize,
 }
 
-impl<R: AsyncRead + Unpin> Reader<R> {
+impl<R: AsyncRead + Unpin> ResponseReader<R> {
     async fn read_responses(mut self, mut awaited: mpsc::Receiver<AwaitedResponse>) {
         while let Some(frame) = self.next_frame().await.transpose() {
             // The writer task registers a request before it sends it. So a response without a registered request comes from a

@@ -73,6 +73,6 @@ fn explain(error: ureq::Error) -> io::Error {
     }
 }
 
-fn invalid(reason: String) -> io::Error {
+fn invalid(reason: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason)
 }

@@ -30,7 +30,7 @@ use super::response_frame::ResponseFrame;
 /// The lasting relation to one node, which may have several addresses. A link opens a connection when a request needs one, and a
 /// new one after a failure. Dropping the link closes its connection.
 pub struct Link {
-    status: Arc<watch::Sender<Status>>,
+    status: Arc<watch::Sender<SharedLinkStatus>>,
     addresses: watch::Sender<Arc<[Address]>>,
     requests: Semaphore,
     requests_max: usize,
@@ -41,10 +41,10 @@ impl Link {
     /// Creates a link to the node that responds at one of `addresses`, which are tried in order. `node` is the id that the node
     /// must have, if it is known. All work of the link runs on `runtime`; its requests may come from other threads.
     pub fn new(runtime: &Handle, node: Option<i32>, addresses: Vec<Address>, options: LinkOptions) -> Link {
-        let status = Arc::new(watch::Sender::new(Status { step: Step::Unused, failed: None }));
+        let status = Arc::new(watch::Sender::new(SharedLinkStatus { step: LinkPhase::Unused, failed: None }));
         let (addresses, current_addresses) = watch::channel(addresses.into());
         let requests_max = options.requests_max;
-        let connector = Connector { status: Arc::clone(&status), addresses: current_addresses, node, options };
+        let connector = ConnectTask { status: Arc::clone(&status), addresses: current_addresses, node, options };
         let task = runtime.spawn(connector.run()).abort_handle();
         Link { status, addresses, requests: Semaphore::new(requests_max), requests_max, task }
     }
@@ -69,7 +69,7 @@ impl Link {
         let known_failure = status.borrow().failure().cloned();
         loop {
             // In each round: a connection that ended while this request waited leaves the link unused.
-            self.status.send_if_modified(Status::request_connection);
+            self.status.send_if_modified(SharedLinkStatus::request_connection);
             if let Some(connection) = status.borrow_and_update().connection(known_failure.as_ref()) {
                 return Ok(LinkedConnection { connection: connection?, _permit: permit });
             }
@@ -90,10 +90,10 @@ impl Link {
 
     /// Ends the pause after failed attempts to connect, because the node has just proved that it runs.
     pub fn retry(&self) {
-        let end_pause = |status: &mut Status| {
-            let is_pausing = matches!(status.step, Step::Pausing);
+        let end_pause = |status: &mut SharedLinkStatus| {
+            let is_pausing = matches!(status.step, LinkPhase::Pausing);
             if is_pausing {
-                status.step = Step::Unused;
+                status.step = LinkPhase::Unused;
             }
             is_pausing
         };
@@ -107,7 +107,7 @@ impl Link {
     pub fn state(&self) -> LinkState {
         let status = self.status.borrow();
         match (&status.step, &status.failed) {
-            (Step::Open(connection), _) => LinkState::Connected(connection.address().clone()),
+            (LinkPhase::Open(connection), _) => LinkState::Connected(connection.address().clone()),
             (_, Some((since, failure))) => LinkState::Failed { since: *since, failure: Arc::clone(failure) },
             _ => LinkState::Unused,
         }
@@ -116,9 +116,9 @@ impl Link {
     /// Ends the link: closes its connection, and fails all waiting and later requests.
     pub(super) fn close(&self) {
         self.task.abort();
-        let mut before = Step::Closed;
+        let mut before = LinkPhase::Closed;
         self.status.send_modify(|status| mem::swap(&mut status.step, &mut before));
-        if let Step::Open(connection) = before {
+        if let LinkPhase::Open(connection) = before {
             connection.close();
         }
     }
@@ -174,14 +174,14 @@ impl std::ops::Deref for LinkedConnection<'_> {
 }
 
 /// The state that a link's task and the link's requests share.
-struct Status {
-    step: Step,
+struct SharedLinkStatus {
+    step: LinkPhase,
     /// The time of the first failed attempt to connect since the last connection, and the reason of the latest one.
     failed: Option<(Instant, Arc<LinkFailure>)>,
 }
 
 /// The present step of a link. The module's documentation shows how the steps follow each other.
-enum Step {
+enum LinkPhase {
     Unused,
     Connecting,
     Open(Arc<Connection>),
@@ -191,12 +191,12 @@ enum Step {
     Closed,
 }
 
-impl Status {
+impl SharedLinkStatus {
     /// Makes the link's task connect, unless it does so already or has a reason not to. Returns whether the step has changed.
     fn request_connection(&mut self) -> bool {
-        let is_unused = matches!(self.step, Step::Unused);
+        let is_unused = matches!(self.step, LinkPhase::Unused);
         if is_unused {
-            self.step = Step::Connecting;
+            self.step = LinkPhase::Connecting;
         }
         is_unused
     }
@@ -208,7 +208,7 @@ impl Status {
         // A node that stays down is logged once, not at each attempt.
         let is_news = before.as_ref().is_none_or(|(_, known)| known.to_string() != failure.to_string());
         let since = before.map_or_else(Instant::now, |(since, _)| since);
-        (self.step, self.failed) = (Step::Pausing, Some((since, Arc::new(failure))));
+        (self.step, self.failed) = (LinkPhase::Pausing, Some((since, Arc::new(failure))));
         is_news
     }
 
@@ -223,11 +223,11 @@ impl Status {
         let is_known = |failure: &Arc<LinkFailure>| known.is_some_and(|known| Arc::ptr_eq(known, failure));
         match &self.step {
             // A connection that has just failed: the request waits until the task has noticed.
-            Step::Open(connection) => connection.is_open().then(|| Ok(Arc::clone(connection))),
-            Step::Closed => Some(Err(LinkError::Removed)),
+            LinkPhase::Open(connection) => connection.is_open().then(|| Ok(Arc::clone(connection))),
+            LinkPhase::Closed => Some(Err(LinkError::Removed)),
             step => {
                 let failure = self.failure()?;
-                let is_due = matches!(step, Step::Pausing) || !is_known(failure);
+                let is_due = matches!(step, LinkPhase::Pausing) || !is_known(failure);
                 is_due.then(|| Err(LinkError::Down(Arc::clone(failure))))
             }
         }
@@ -235,26 +235,26 @@ impl Status {
 }
 
 /// The task of a link, which opens its connections.
-struct Connector {
-    status: Arc<watch::Sender<Status>>,
+struct ConnectTask {
+    status: Arc<watch::Sender<SharedLinkStatus>>,
     addresses: watch::Receiver<Arc<[Address]>>,
     node: Option<i32>,
     options: LinkOptions,
 }
 
-impl Connector {
+impl ConnectTask {
     async fn run(mut self) {
         let mut requested = self.status.subscribe();
         let (mut tries, rng) = (0, Rng::os());
         // The task has a sender itself, so this condition always comes true or the task is aborted.
-        while requested.wait_for(|status| matches!(status.step, Step::Connecting)).await.is_ok() {
+        while requested.wait_for(|status| matches!(status.step, LinkPhase::Connecting)).await.is_ok() {
             let ended = match self.open().await {
                 Ok(connection) => self.serve(connection).await,
                 Err(failure) => Err(failure),
             };
             let Err(failure) = ended else {
                 tries = 0;
-                self.set_step(Step::Unused);
+                self.set_step(LinkPhase::Unused);
                 continue;
             };
             self.fail(failure);
@@ -263,7 +263,7 @@ impl Connector {
                 // A new address is worth an attempt at once.
                 _ = self.addresses.changed() => tries = 0,
             }
-            self.set_step(Step::Unused);
+            self.set_step(LinkPhase::Unused);
         }
     }
 
@@ -296,7 +296,9 @@ impl Connector {
     async fn serve(&mut self, connection: Arc<Connection>) -> Result<(), LinkFailure> {
         let (begun, address) = (Instant::now(), connection.address().clone());
         tracing::info!(node = self.node, %address, "connected to a node");
-        self.update(|status| *status = Status { step: Step::Open(Arc::clone(&connection)), failed: None });
+        self.update(|status| {
+            *status = SharedLinkStatus { step: LinkPhase::Open(Arc::clone(&connection)), failed: None }
+        });
         let has_moved = async {
             let _ = self.addresses.wait_for(|addresses| !addresses.contains(&address)).await;
         };
@@ -325,15 +327,15 @@ impl Connector {
         }
     }
 
-    fn set_step(&self, step: Step) {
+    fn set_step(&self, step: LinkPhase) {
         self.update(|status| status.step = step);
     }
 
     /// Changes the status of the link, unless the link was closed meanwhile.
-    fn update(&self, change: impl FnOnce(&mut Status)) {
+    fn update(&self, change: impl FnOnce(&mut SharedLinkStatus)) {
         self.status.send_if_modified(|status| {
             // An aborted task may still run until its next await, and must not open the link again.
-            let is_live = !matches!(status.step, Step::Closed);
+            let is_live = !matches!(status.step, LinkPhase::Closed);
             if is_live {
                 change(status);
             }
@@ -348,7 +350,7 @@ mod tests {
 
     #[test]
     fn a_reason_is_news_only_once_in_a_row() {
-        let mut status = Status { step: Step::Connecting, failed: None };
+        let mut status = SharedLinkStatus { step: LinkPhase::Connecting, failed: None };
         let failure =
             |reason: &str| LinkFailure::Refused { address: "a:1".parse().unwrap(), reason: reason.to_owned() };
         let news = ["one", "one", "one", "two", "two", "one"].map(|reason| status.fail(failure(reason)));

@@ -31,11 +31,11 @@ pub struct Protection {
 
 /// The login of this process at brokers. Clones are cheap.
 #[derive(Clone)]
-pub struct Sasl(Source);
+pub struct Sasl(LoginSource);
 
 /// The origin of a login for a new connection.
 #[derive(Clone)]
-enum Source {
+enum LoginSource {
     /// A login that doesn't change.
     Fixed(Arc<Login>),
     /// A file with a token, which somebody else replaces before the token expires.
@@ -66,15 +66,26 @@ pub enum SaslError {
     DelegationToken,
 }
 
+/// The reason why this process could not log in, as a text for the user.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct LoginError(String);
+
+impl LoginError {
+    pub fn new(reason: impl fmt::Display) -> LoginError {
+        LoginError(reason.to_string())
+    }
+}
+
 impl Sasl {
     /// Creates a login that doesn't change.
     pub fn new(login: Login) -> Sasl {
-        Sasl(Source::Fixed(Arc::new(login)))
+        Sasl(LoginSource::Fixed(Arc::new(login)))
     }
 
     /// Creates a login by the token in a file (OAUTHBEARER). Each new connection reads the file.
     pub fn token_file(path: PathBuf) -> Sasl {
-        Sasl(Source::TokenFile(Arc::new(path)))
+        Sasl(LoginSource::TokenFile(Arc::new(path)))
     }
 
     /// Reads Kafka's settings for the login of a client. `value_of` returns the value of a key such as `sasl.mechanism`, or `None` if it
@@ -111,12 +122,12 @@ impl Sasl {
         })
     }
 
-    /// Returns the login for a new connection.
-    fn login(&self) -> Result<Arc<Login>, String> {
+    fn login(&self) -> Result<Arc<Login>, LoginError> {
         match &self.0 {
-            Source::Fixed(login) => Ok(Arc::clone(login)),
-            Source::TokenFile(path) => {
-                let failed = |reason: String| format!("cannot read the token in {}: {reason}", path.display());
+            LoginSource::Fixed(login) => Ok(Arc::clone(login)),
+            LoginSource::TokenFile(path) => {
+                let failed =
+                    |reason: String| LoginError(format!("cannot read the token in {}: {reason}", path.display()));
                 let bytes = Disk::real().read(path).map_err(|error| failed(error.to_string()))?;
                 let token = String::from_utf8(bytes).map_err(|_| failed("it is not text".to_owned()))?;
                 Ok(Arc::new(Login::Token(Password::new(token.trim()))))
@@ -128,14 +139,14 @@ impl Sasl {
 impl fmt::Debug for Sasl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Source::Fixed(login) => fmt::Debug::fmt(login, f),
-            Source::TokenFile(path) => f.debug_tuple("TokenFile").field(path).finish(),
+            LoginSource::Fixed(login) => fmt::Debug::fmt(login, f),
+            LoginSource::TokenFile(path) => f.debug_tuple("TokenFile").field(path).finish(),
         }
     }
 }
 
 /// The exchange of requests and responses in which a client logs in. It does no I/O.
-pub(super) struct LogIn {
+pub(super) struct LoginExchange {
     login: Arc<Login>,
     client: Client,
     client_id: String,
@@ -144,7 +155,7 @@ pub(super) struct LogIn {
     next: SaslRequest,
 }
 
-/// The next request of a [`LogIn`].
+/// The next request of a [`LoginExchange`].
 enum SaslRequest {
     Handshake,
     Authenticate(Vec<u8>),
@@ -158,26 +169,25 @@ pub(super) struct EncodedRequest {
     pub frame: Vec<u8>,
 }
 
-/// The state of a [`LogIn`] after a response.
-pub(super) enum Progress {
+/// The state of a [`LoginExchange`] after a response.
+pub(super) enum LoginProgress {
     /// Another request has to follow.
     Continue,
     /// The client is logged in. It must log in again after this time, if there is one.
     Done(Option<Duration>),
 }
 
-impl LogIn {
-    /// Begins to log in. `versions` are those of SaslAuthenticate that the broker supports, if it says so.
-    pub fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LogIn, String> {
+impl LoginExchange {
+    /// Begins to log in. `max_version` is the highest version of SaslAuthenticate that the broker supports, if it says so.
+    pub fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LoginExchange, LoginError> {
         let mut nonce = [0; NONCE_LEN];
         Rng::os().fill(&mut nonce);
         let version = max_version.unwrap_or(0).clamp(0, SaslAuthenticateRequest::VERSIONS.max);
         let (login, client_id) = (sasl.login()?, client_id.to_owned());
         let client = Client::new(Arc::clone(&login), nonce);
-        Ok(LogIn { login, client, client_id, version, next: SaslRequest::Handshake })
+        Ok(LoginExchange { login, client, client_id, version, next: SaslRequest::Handshake })
     }
 
-    /// Returns the next request.
     pub fn request(&self) -> EncodedRequest {
         let (mut frame, client_id) = (Vec::new(), Some(self.client_id.as_str()));
         let (api, version) = match &self.next {
@@ -196,47 +206,52 @@ impl LogIn {
         EncodedRequest { api, version, correlation_id: CORRELATION_ID, frame }
     }
 
-    /// Evaluates the response to the latest request. Fails with a text for the user.
-    pub fn receive(&mut self, response: &ResponseFrame) -> Result<Progress, String> {
+    /// Evaluates the response to the latest request.
+    pub fn receive(&mut self, response: &ResponseFrame) -> Result<LoginProgress, LoginError> {
         match &self.next {
             SaslRequest::Handshake => {
-                let response = response.read::<SaslHandshakeResponse<'_>>().map_err(|error| error.to_string())?;
+                let response = response.read::<SaslHandshakeResponse<'_>>().map_err(LoginError::new)?;
                 self.check_handshake(&response)?;
                 self.next = SaslRequest::Authenticate(self.client.first());
-                Ok(Progress::Continue)
+                Ok(LoginProgress::Continue)
             }
             SaslRequest::Authenticate(_) => {
-                let response = response.read::<SaslAuthenticateResponse<'_>>().map_err(|error| error.to_string())?;
+                let response = response.read::<SaslAuthenticateResponse<'_>>().map_err(LoginError::new)?;
                 if !response.error_code.is_none() {
                     let text = response.error_message.unwrap_or_else(|| response.error_code.message());
-                    return Err(format!("{} was refused: {text}", self.who()));
+                    return Err(LoginError(format!("{} was refused: {text}", self.who())));
                 }
                 let lifetime_ms = u64::try_from(response.session_lifetime_ms).unwrap_or(0);
                 let step = self.client.respond(response.auth_bytes);
-                match step.map_err(|error| format!("{} failed: {error}", self.who()))? {
+                match step.map_err(|error| LoginError(format!("{} failed: {error}", self.who())))? {
                     ClientStep::Send(message) => {
                         self.next = SaslRequest::Authenticate(message);
-                        Ok(Progress::Continue)
+                        Ok(LoginProgress::Continue)
                     }
                     ClientStep::Done => {
                         let lifetime = Some(Duration::from_millis(lifetime_ms)).filter(|time| !time.is_zero());
-                        Ok(Progress::Done(lifetime.map(|time| time * RENEWAL_PERCENT / 100)))
+                        Ok(LoginProgress::Done(lifetime.map(|time| time * RENEWAL_PERCENT / 100)))
                     }
                 }
             }
         }
     }
 
-    fn check_handshake(&self, response: &SaslHandshakeResponse<'_>) -> Result<(), String> {
+    fn check_handshake(&self, response: &SaslHandshakeResponse<'_>) -> Result<(), LoginError> {
         let mechanism = self.login.mechanism();
         match response.error_code {
             ErrorCode::NONE => Ok(()),
             ErrorCode::UNSUPPORTED_SASL_MECHANISM => {
                 let supported: Vec<&str> = response.mechanisms.iter().collect();
-                Err(format!("the broker doesn't take logins by {mechanism}, but by {}", supported.join(", ")))
+                Err(LoginError(format!(
+                    "the broker doesn't take logins by {mechanism}, but by {}",
+                    supported.join(", ")
+                )))
             }
-            ErrorCode::ILLEGAL_SASL_STATE => Err("nobody logs in at this port: connect without a user".to_owned()),
-            error => Err(format!("{} was refused: {error}", self.who())),
+            ErrorCode::ILLEGAL_SASL_STATE => {
+                Err(LoginError::new("nobody logs in at this port: connect without a user"))
+            }
+            error => Err(LoginError(format!("{} was refused: {error}", self.who()))),
         }
     }
 
@@ -268,7 +283,7 @@ mod tests {
         assert!(format!("{scram:?}").contains("alice") && !format!("{scram:?}").contains("hunter2"));
         assert_eq!(read(&[jaas]).unwrap().login().unwrap().mechanism(), Mechanism::Plain);
         let token = [("sasl.mechanism", "OAUTHBEARER"), ("sasl.oauthbearer.token.endpoint.url", "file:///no/token")];
-        assert!(read(&token).unwrap().login().unwrap_err().starts_with("cannot read the token in /no/token"));
+        assert!(read(&token).unwrap().login().unwrap_err().0.starts_with("cannot read the token in /no/token"));
         for (pairs, error) in [
             (vec![], SaslError::Jaas(JaasError::Empty)),
             (vec![("sasl.mechanism", "GSSAPI")], SaslError::Mechanism("GSSAPI".to_owned())),

@@ -23,12 +23,12 @@ const NEEDS_TRUSTSTORE: &str = "the listener through which nodes connect to each
 /// The TLS settings of a client's connections: the authorities that it trusts, and its own certificate. Clones are cheap.
 #[derive(Clone)]
 pub struct Tls {
-    source: Source,
+    source: TlsConfigSource,
 }
 
 /// The origin of the TLS configuration for a new connection.
 #[derive(Clone)]
-enum Source {
+enum TlsConfigSource {
     /// The configuration that was read from files once.
     Fixed(Arc<ClientConfig>),
     /// The listener through which nodes connect to each other, whose certificates may change at any time.
@@ -60,20 +60,20 @@ impl Tls {
         let (settings, about_settings) = Settings::read(value_of)?;
         let (config, about_files) = tls::client(&settings, &Disk::real())?;
         about_settings.iter().chain(&about_files).for_each(|warning| tracing::warn!("{warning}"));
-        Ok(Tls { source: Source::Fixed(config) })
+        Ok(Tls { source: TlsConfigSource::Fixed(config) })
     }
 
     /// Returns settings with which a node connects to other nodes through listeners like its own `listener`: with the certificate
     /// and the truststore that `listener` has when the connection is opened.
     pub fn of_listener(listener: Arc<tls::Listener>) -> Tls {
-        Tls { source: Source::Listener(listener) }
+        Tls { source: TlsConfigSource::Listener(listener) }
     }
 
     /// Returns the TLS configuration for a new connection; `None` if the listener from which it comes has no truststore.
     pub(super) fn config(&self) -> Option<Arc<ClientConfig>> {
         match &self.source {
-            Source::Fixed(config) => Some(Arc::clone(config)),
-            Source::Listener(listener) => listener.client(),
+            TlsConfigSource::Fixed(config) => Some(Arc::clone(config)),
+            TlsConfigSource::Listener(listener) => listener.client(),
         }
     }
 

@@ -12,18 +12,18 @@ use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};
 use tokio::task::{AbortHandle, spawn_local};
 
 use crate::connection;
-use crate::connection::cold_reads::ColdReads;
-use crate::connection::deadlines::{Registry, WarningLimit};
+use crate::connection::cold_reads::ColdReadPool;
+use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
 use crate::connection::loop_context::LoopContext;
-use crate::loop_inbox::{Inbox, Messages, Shutdown};
-use crate::memory::budget::Budget;
-use crate::memory::buffer_pool::Buffers;
+use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
+use crate::memory::budget::MemoryBudget;
+use crate::memory::buffer_pool::BufferPool;
 use crate::{Config, LoopStats, Service};
 
 /// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its end.
 #[derive(Debug)]
 pub(crate) struct LoopHandle {
-    pub inbox: Arc<Inbox>,
+    pub inbox: Arc<LoopInbox>,
     pub metrics: RuntimeMetrics,
     pub stats: Arc<LoopStats>,
     pub thread: thread::JoinHandle<()>,
@@ -33,11 +33,11 @@ pub(crate) struct LoopHandle {
 pub(crate) fn spawn<S: Service>(
     index: usize,
     config: Arc<Config>,
-    budget: Arc<Budget>,
-    cold_reads: Arc<ColdReads>,
+    budget: Arc<MemoryBudget>,
+    cold_reads: Arc<ColdReadPool>,
     service: Arc<S>,
 ) -> io::Result<LoopHandle> {
-    let inbox = Arc::new(Inbox::default());
+    let inbox = Arc::new(LoopInbox::default());
     let stats = Arc::new(LoopStats::default());
     let (started, starting) = mpsc::sync_channel(1);
     let thread = thread::Builder::new().name(format!("loop-{index}")).spawn({
@@ -47,17 +47,17 @@ pub(crate) fn spawn<S: Service>(
                 // The starting thread waits for this one message, so the send succeeds.
                 let _ = started.send(Ok(runtime.handle().metrics()));
                 let context = Rc::new(LoopContext {
-                    registry: Registry::new(&config),
-                    buffers: Rc::new(Buffers::new(budget)),
+                    registry: ConnectionRegistry::new(&config),
+                    buffers: Rc::new(BufferPool::new(budget)),
                     tls_buffers: Rc::default(),
                     config,
                     stats,
                     cold_reads,
-                    warning_limit: WarningLimit::default(),
+                    warning_limit: WarningRateLimit::default(),
                 });
                 // Before any task runs, so that each `Wake` made on this thread finds the inbox.
                 inbox.install();
-                let _close_at_end = CloseInbox(Arc::clone(&inbox));
+                let _close_at_end = InboxCloseGuard(Arc::clone(&inbox));
                 runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
             }
             Err(e) => {
@@ -71,9 +71,9 @@ pub(crate) fn spawn<S: Service>(
 }
 
 /// Closes the inbox of an event loop when dropped, so also after a panic.
-struct CloseInbox(Arc<Inbox>);
+struct InboxCloseGuard(Arc<LoopInbox>);
 
-impl Drop for CloseInbox {
+impl Drop for InboxCloseGuard {
     fn drop(&mut self) {
         self.0.close();
     }
@@ -87,7 +87,7 @@ fn runtime() -> io::Result<LocalRuntime> {
 
 struct EventLoop<S> {
     context: Rc<LoopContext>,
-    inbox: Arc<Inbox>,
+    inbox: Arc<LoopInbox>,
     service: Arc<S>,
     /// The tasks that accept connections. Only event loop 0 has any, because it accepts for all.
     acceptors: Vec<AbortHandle>,
@@ -99,7 +99,7 @@ impl<S: Service> EventLoop<S> {
         let shutdown = self.handle_messages().await;
         // First, so that no new connection prolongs the drain.
         self.acceptors.drain(..).for_each(|task| task.abort());
-        let grace = if shutdown == Shutdown::Drain { self.context.config.drain } else { Duration::ZERO };
+        let grace = if shutdown == ShutdownMode::Drain { self.context.config.drain } else { Duration::ZERO };
         let context = Rc::clone(&self.context);
         let mut drained = pin!(context.registry.drain(grace));
         loop {
@@ -112,9 +112,9 @@ impl<S: Service> EventLoop<S> {
     }
 
     /// Handles messages from other threads until one of them asks for a shutdown.
-    async fn handle_messages(&mut self) -> Shutdown {
+    async fn handle_messages(&mut self) -> ShutdownMode {
         // Swapped with the queue of the inbox, so the lock is held for no work and the vectors are used again.
-        let mut messages = Messages::default();
+        let mut messages = InboxMessages::default();
         loop {
             poll_fn(|cx| self.inbox.poll_take(cx, &mut messages)).await;
             let stats = &self.context.stats;

@@ -8,12 +8,12 @@ use tokio::runtime::RuntimeMetrics;
 use tokio::sync::oneshot;
 
 use crate::LoopStats;
-use crate::loop_inbox::Inbox;
+use crate::loop_inbox::LoopInbox;
 
 /// An observer of one event loop, for other threads. It may outlive the event loop.
 #[derive(Clone, Debug)]
 pub struct LoopObserver {
-    pub(crate) inbox: Arc<Inbox>,
+    pub(crate) inbox: Arc<LoopInbox>,
     pub(crate) metrics: RuntimeMetrics,
     pub(crate) stats: Arc<LoopStats>,
 }

@@ -2,12 +2,12 @@
 
 /// Bytes that are added at the end and taken from the front. An empty queue owns no memory.
 #[derive(Default)]
-pub(crate) struct Leftover {
+pub(crate) struct ByteQueue {
     bytes: Vec<u8>,
     taken: usize,
 }
 
-impl Leftover {
+impl ByteQueue {
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
@@ -22,7 +22,6 @@ impl Leftover {
         &self.bytes[self.taken..]
     }
 
-    /// Adds `bytes` at the end of the queue.
     pub fn append(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
@@ -32,7 +31,7 @@ impl Leftover {
         self.taken += len;
         if self.taken == self.bytes.len() {
             // Frees the memory, so that an idle connection holds none.
-            *self = Leftover::default();
+            *self = ByteQueue::default();
         }
     }
 

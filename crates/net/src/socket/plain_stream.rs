@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 pub(crate) struct PlainStream(TcpStream);
 
 /// The result of one [`PlainStream::receive`].
-pub(crate) struct Received {
+pub(crate) struct ReceiveResult {
     /// The number of bytes received; 0 when the peer sends nothing more.
     pub len: usize,
     /// `true` if the socket has no further bytes for now.
@@ -25,7 +25,7 @@ pub(crate) struct Received {
 }
 
 /// The result of one `send` or `sendfile` on a socket.
-pub(crate) struct Sent {
+pub(crate) struct SendResult {
     /// The number of bytes that the socket accepted.
     pub len: usize,
     /// `true` if the socket takes no further bytes for now.
@@ -69,23 +69,23 @@ impl PlainStream {
     }
 
     /// Receives bytes with one `recv` or `readv`, which fills `first`, then `second`.
-    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<Received> {
+    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<ReceiveResult> {
         let room = first.len() + second.len();
         let len = match first.is_empty() {
             true => recv(&self.0, second, RecvFlags::empty())?.0,
             false => rustix::io::readv(&self.0, &mut [IoSliceMut::new(first), IoSliceMut::new(second)])?,
         };
         // A short read has emptied the socket, which saves the call that would return `EAGAIN`.
-        Ok(Received { len, is_drained: len < room })
+        Ok(ReceiveResult { len, is_drained: len < room })
     }
 
     /// Sends `bytes` with one `send`. `more_follows` lets the kernel delay
     /// an incomplete packet until the next call (`MSG_MORE`).
-    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         let more = if more_follows { SendFlags::MORE } else { SendFlags::empty() };
         // `NOSIGNAL`: a closed peer gives an error, not SIGPIPE.
         let len = send(&self.0, bytes, SendFlags::NOSIGNAL | more)?;
-        Ok(Sent { len, is_full: len < bytes.len() })
+        Ok(SendResult { len, is_full: len < bytes.len() })
     }
 
     /// Sends at most `len` bytes from the start of `slice` with one `sendfile`; none at the end of the file. Fewer bytes than
@@ -93,12 +93,12 @@ impl PlainStream {
     ///
     /// # Panics
     /// If the file has no descriptor, as on a simulated disk.
-    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<Sent> {
+    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         let file = slice.file.fd().expect("an outbox copies the bytes of a file without a descriptor");
         // With a position of its own, `sendfile` leaves the offset of the shared descriptor alone.
         let mut position = slice.position;
         let len = rustix::fs::sendfile(&self.0, file, Some(&mut position), len as usize)?;
-        Ok(Sent { len, is_full: false })
+        Ok(SendResult { len, is_full: false })
     }
 
     /// Asks the kernel for the state of the connection with one `poll`. A failed call counts as a lost connection.

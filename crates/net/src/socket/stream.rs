@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 
 use host::FileSlice;
 
-use crate::socket::plain_stream::{PeerState, PlainStream, Received, Sent};
+use crate::socket::plain_stream::{PeerState, PlainStream, ReceiveResult, SendResult};
 use crate::socket::tls_stream::TlsStream;
 
 /// The byte stream of one client's connection, unencrypted or encrypted.
@@ -15,28 +15,24 @@ pub(crate) enum Stream {
 }
 
 impl Stream {
-    /// Waits until the socket may have bytes to receive.
     pub fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.tcp().poll_readable(cx)
     }
 
-    /// Waits until the socket may take bytes to send.
     pub fn poll_writable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.tcp().poll_writable(cx)
     }
 
-    /// Records that the socket has no bytes to receive, so that [`Stream::poll_readable`] waits for the next event of the kernel.
     pub fn clear_readable(&self) {
         self.tcp().clear_readable();
     }
 
-    /// Records that the socket is full, so that [`Stream::poll_writable`] waits for the next event of the kernel.
     pub fn clear_writable(&self) {
         self.tcp().clear_writable();
     }
 
     /// Receives bytes, decrypted if necessary, which fill `first`, then `second`.
-    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<Received> {
+    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<ReceiveResult> {
         match self {
             Stream::Plain(stream) => stream.receive(first, second),
             Stream::Tls(stream) => stream.receive(first, second),
@@ -45,7 +41,7 @@ impl Stream {
 
     /// Sends as many bytes from the front of `bytes` as the stream takes. `more_follows` lets the kernel delay an incomplete
     /// packet until the next call (`MSG_MORE`).
-    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         match self {
             Stream::Plain(stream) => stream.send(bytes, more_follows),
             Stream::Tls(stream) => stream.send(bytes, more_follows),
@@ -53,7 +49,7 @@ impl Stream {
     }
 
     /// Sends at most `len` bytes from the start of the file range `slice`; none at the end of the file.
-    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<Sent> {
+    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         match self {
             Stream::Plain(stream) => stream.send_file(slice, len),
             Stream::Tls(stream) => stream.send_file(slice, len),
@@ -89,7 +85,6 @@ impl Stream {
         matches!(self, Stream::Plain(_))
     }
 
-    /// Asks the kernel whether the connection is gone and whether the peer has finished sending.
     pub fn peer_state(&self) -> PeerState {
         self.tcp().peer_state()
     }

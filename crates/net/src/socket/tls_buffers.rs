@@ -29,7 +29,6 @@ impl TlsBuffers {
         allocated(&self.incoming, INCOMING_BYTES)
     }
 
-    /// Borrows the buffer for encrypted bytes that are to be sent.
     pub fn outgoing(&self) -> RefMut<'_, Vec<u8>> {
         allocated(&self.outgoing, OUTGOING_BYTES)
     }

@@ -14,8 +14,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, EncodeError, EncodeTlsData, UnbufferedStatus};
 
-use crate::socket::byte_queue::Leftover;
-use crate::socket::plain_stream::{PlainStream, Received, Sent};
+use crate::socket::byte_queue::ByteQueue;
+use crate::socket::plain_stream::{PlainStream, ReceiveResult, SendResult};
 use crate::socket::tls_buffers::{RECORD_BYTES_MAX, TlsBuffers, WRITE_BYTES_MAX};
 use crate::socket::tls_error::TlsError;
 
@@ -30,12 +30,11 @@ pub(crate) struct TlsStream {
     /// The start of a TLS record, or of a long handshake message, whose rest has not arrived.
     partial: Vec<u8>,
     /// The decrypted bytes for which the last reader had no room. The next read returns them first.
-    decrypted: Leftover,
+    decrypted: ByteQueue,
     /// The encrypted bytes that the socket has not taken yet.
-    unsent: Leftover,
+    unsent: ByteQueue,
     /// `true` until the first bytes from the peer arrive, which show whether it uses TLS.
     is_new: bool,
-    /// `true` after the peer has announced that it sends nothing more.
     is_closed_by_peer: bool,
 }
 
@@ -46,7 +45,7 @@ impl TlsStream {
         buffers: Rc<TlsBuffers>,
     ) -> Result<TlsStream, rustls::Error> {
         let tls = UnbufferedServerConnection::new(config)?;
-        let (partial, decrypted, unsent) = (Vec::new(), Leftover::default(), Leftover::default());
+        let (partial, decrypted, unsent) = (Vec::new(), ByteQueue::default(), ByteQueue::default());
         Ok(TlsStream { tcp, tls, buffers, partial, decrypted, unsent, is_new: true, is_closed_by_peer: false })
     }
 
@@ -83,17 +82,17 @@ impl TlsStream {
     }
 
     /// Receives decrypted bytes, which fill `first`, then `second`. Reads from the socket at most until the first of them arrive.
-    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<Received> {
+    pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<ReceiveResult> {
         if !self.decrypted.is_empty() {
             let len = self.decrypted.take_into(first);
             let len = len + self.decrypted.take_into(second);
             // The socket was not read, so nothing is known about it.
-            return Ok(Received { len, is_drained: false });
+            return Ok(ReceiveResult { len, is_drained: false });
         }
         loop {
             let read = self.read_records(first, second)?;
             if read.len > 0 || read.is_end {
-                return Ok(Received { len: read.len, is_drained: read.is_drained && self.decrypted.is_empty() });
+                return Ok(ReceiveResult { len: read.len, is_drained: read.is_drained && self.decrypted.is_empty() });
             }
             // Only a part of a record has arrived. A length of 0 would mean the end of the stream.
             if read.is_drained {
@@ -104,7 +103,7 @@ impl TlsStream {
 
     /// Encrypts as many bytes from the front of `bytes` as fit into one write, and sends them with one `send`. `more_follows`
     /// lets the kernel delay an incomplete packet until the next call (`MSG_MORE`).
-    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+    pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         // Records must leave in order, and a peer that reads nothing holds at most one write.
         self.flush()?;
         let len = bytes.len().min(WRITE_BYTES_MAX);
@@ -113,7 +112,7 @@ impl TlsStream {
 
     /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are copied once, from the page
     /// cache.
-    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<Sent> {
+    pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         self.flush()?;
         let len = slice.len.min(len).min(WRITE_BYTES_MAX as u32) as usize;
         let buffers = Rc::clone(&self.buffers);
@@ -147,7 +146,7 @@ impl TlsStream {
         &self.tcp
     }
 
-    fn send_encrypted(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<Sent> {
+    fn send_encrypted(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         let buffers = Rc::clone(&self.buffers);
         let mut outgoing = buffers.outgoing();
         let len = self.encrypt(bytes, &mut outgoing)?;
@@ -158,13 +157,13 @@ impl TlsStream {
         // Encrypted records have used up their sequence numbers and cannot be made again. So the rest is kept, and all
         // of `bytes` counts as sent.
         self.unsent.append(&outgoing[sent..len]);
-        Ok(Sent { len: bytes.len(), is_full: sent < len })
+        Ok(SendResult { len: bytes.len(), is_full: sent < len })
     }
 }
 
 impl TlsStream {
     /// Reads from the socket once, and decrypts the complete TLS records into `first`, then `second`, then `self.decrypted`.
-    fn read_records(&mut self, first: &mut [u8], second: &mut [u8]) -> Result<ReadRecords, TlsError> {
+    fn read_records(&mut self, first: &mut [u8], second: &mut [u8]) -> Result<RecordsRead, TlsError> {
         let buffers = Rc::clone(&self.buffers);
         let mut incoming = buffers.incoming();
         let kept = self.partial.len();
@@ -174,13 +173,13 @@ impl TlsStream {
         let end = (kept + room).min(incoming.len());
         let received = self.tcp.receive(&mut [], &mut incoming[kept..end])?;
         if received.len == 0 {
-            return Ok(ReadRecords { len: 0, is_drained: true, is_end: true });
+            return Ok(RecordsRead { len: 0, is_drained: true, is_end: true });
         }
         // Before `rustls` sees the bytes, because it would answer with an alert.
         if std::mem::take(&mut self.is_new) && incoming[0] != HANDSHAKE_RECORD {
             return Err(TlsError::NotTls);
         }
-        let mut target = Target { first, second, decrypted: &mut self.decrypted, len: 0 };
+        let mut target = PlaintextSink { first, second, decrypted: &mut self.decrypted, len: 0 };
         let incoming = &mut incoming[..kept + received.len];
         let mut replies = Vec::new();
         let processed = process(&mut self.tls, incoming, &mut replies, &mut target);
@@ -196,7 +195,7 @@ impl TlsStream {
         self.is_closed_by_peer |= processed.is_closed_by_peer;
         // A new vector each time, so that a connection without a partial record owns no memory for one.
         self.partial = incoming[processed.len..].to_vec();
-        Ok(ReadRecords { len, is_drained: received.is_drained, is_end: self.is_closed_by_peer && len == 0 })
+        Ok(RecordsRead { len, is_drained: received.is_drained, is_end: self.is_closed_by_peer && len == 0 })
     }
 
     /// Encrypts `bytes` into `outgoing` and returns the number of encrypted bytes.
@@ -222,7 +221,7 @@ impl TlsStream {
 }
 
 /// The result of [`TlsStream::read_records`], one read of encrypted bytes.
-struct ReadRecords {
+struct RecordsRead {
     /// The number of decrypted bytes that the reader got.
     len: usize,
     /// `true` if the socket has no further bytes for now.
@@ -232,15 +231,15 @@ struct ReadRecords {
 }
 
 /// The memory that takes decrypted bytes, in the order in which it is filled.
-struct Target<'a> {
+struct PlaintextSink<'a> {
     first: &'a mut [u8],
     second: &'a mut [u8],
-    decrypted: &'a mut Leftover,
+    decrypted: &'a mut ByteQueue,
     /// The number of decrypted bytes that were written to the buffers `first` and `second`, not to `decrypted`.
     len: usize,
 }
 
-impl Target<'_> {
+impl PlaintextSink<'_> {
     fn write(&mut self, mut bytes: &[u8]) {
         for part in [&mut self.first, &mut self.second] {
             let len = bytes.len().min(part.len());
@@ -255,7 +254,7 @@ impl Target<'_> {
 }
 
 /// The result of [`process`], which decrypts received TLS records.
-struct Processed {
+struct DecryptedRecords {
     /// The number of bytes at the front of the input that are decrypted and no longer needed.
     len: usize,
     is_closed_by_peer: bool,
@@ -267,8 +266,8 @@ fn process(
     tls: &mut UnbufferedServerConnection,
     incoming: &mut [u8],
     replies: &mut Vec<u8>,
-    target: &mut Target<'_>,
-) -> Result<Processed, rustls::Error> {
+    target: &mut PlaintextSink<'_>,
+) -> Result<DecryptedRecords, rustls::Error> {
     let (mut len, mut is_closed_by_peer, mut failure) = (0, false, None);
     loop {
         let UnbufferedStatus { mut discard, state } = tls.process_tls_records(&mut incoming[len..]);
@@ -290,7 +289,7 @@ fn process(
             },
             Ok(_) => {
                 len += discard;
-                return failure.map_or(Ok(Processed { len, is_closed_by_peer }), Err);
+                return failure.map_or(Ok(DecryptedRecords { len, is_closed_by_peer }), Err);
             }
         }
         len += discard;

@@ -6,7 +6,7 @@ const SHORT: Duration = Duration::from_millis(80);
 
 #[test]
 fn an_idle_connection_is_closed_and_a_busy_one_is_not() {
-    let fixture = Fixture::new(Config { idle: SHORT, ..Config::default() });
+    let fixture = TestServer::new(Config { idle: SHORT, ..Config::default() });
     let mut idle = fixture.connect();
     let mut partial = fixture.connect();
     partial.write_all(&[0, 0, 0, 9, 1]).unwrap();
@@ -21,7 +21,7 @@ fn an_idle_connection_is_closed_and_a_busy_one_is_not() {
 
 #[test]
 fn a_connection_with_a_parked_request_is_not_idle() {
-    let fixture = Fixture::new(Config { idle: SHORT, ..Config::default() });
+    let fixture = TestServer::new(Config { idle: SHORT, ..Config::default() });
     let mut waiting = fixture.connect();
     waiting.write_all(&frame(b'w', b"")).unwrap();
     until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);
@@ -33,7 +33,8 @@ fn a_connection_with_a_parked_request_is_not_idle() {
 
 #[test]
 fn a_peer_that_reads_nothing_is_closed() {
-    let (fixture, _dir) = Fixture::with_file(Config { write_deadline: SHORT, ..Config::default() }, &noise(16 << 20));
+    let (fixture, _dir) =
+        TestServer::with_file(Config { write_deadline: SHORT, ..Config::default() }, &noise(16 << 20));
     let mut client = fixture.connect();
     let range = [0_u32.to_be_bytes(), (16_u32 << 20).to_be_bytes()].concat();
     client.write_all(&[frame(b'f', &range), frame(b'f', &range)].concat()).unwrap();
@@ -47,7 +48,7 @@ fn with_short_sweep(budget_bytes: u64) -> Config {
 
 #[test]
 fn a_peer_that_stalls_is_closed_only_while_others_wait_for_its_memory() {
-    let fixture = Fixture::new(with_short_sweep(1 << 20));
+    let fixture = TestServer::new(with_short_sweep(1 << 20));
     let big = frame(b'e', &noise(2 << 20));
     let stall = || {
         let mut stalled = fixture.connect();
@@ -77,7 +78,7 @@ fn a_peer_that_stalls_is_closed_only_while_others_wait_for_its_memory() {
 /// that never waits for memory, and above it.
 #[test]
 fn many_stalled_peers_keep_no_other_from_sending() {
-    let fixture = Fixture::new(with_short_sweep(16 << 20));
+    let fixture = TestServer::new(with_short_sweep(16 << 20));
     let (large, small) = (frame(b'e', &noise(2 << 20)), frame(b'e', &noise(400_000)));
     let mut stalled = Vec::new();
     for (frame, sent) in [(&large, 3), (&large, 15_000), (&large, 200_000), (&small, 10), (&small, 200_000)] {
@@ -99,7 +100,7 @@ fn many_stalled_peers_keep_no_other_from_sending() {
 
 #[test]
 fn peers_that_read_no_responses_are_closed_when_memory_is_short() {
-    let fixture = Fixture::new(with_short_sweep(4 << 20));
+    let fixture = TestServer::new(with_short_sweep(4 << 20));
     let requests = frame(b'e', &noise(1 << 20)).repeat(20);
     let peers: Vec<_> = (0..12)
         .map(|_| {

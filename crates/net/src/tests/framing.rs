@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn frames_may_be_split_at_every_byte() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let stream_bytes = [frame(b'e', b""), frame(b'e', b"a longer one"), frame(b'e', b"z")].concat();
     let mut client = fixture.connect();
     let mut seen = 0;
@@ -21,7 +21,7 @@ fn frames_may_be_split_at_every_byte() {
 
 #[test]
 fn a_frame_may_arrive_byte_by_byte() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     let bytes = frame(b'e', &noise(700));
     for (i, byte) in bytes.iter().enumerate() {
@@ -33,7 +33,7 @@ fn a_frame_may_arrive_byte_by_byte() {
 
 #[test]
 fn frames_of_many_sizes_may_arrive_in_pieces_of_many_sizes() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     let mut writer = client.try_clone().unwrap();
     let sizes = [0, 1, 500, 4096, 20_000, 65_536, 262_130, 262_144, 300_000, 3, 1 << 20, 7, 3 << 20, 0];
@@ -58,7 +58,7 @@ fn frames_of_many_sizes_may_arrive_in_pieces_of_many_sizes() {
 
 #[test]
 fn an_invalid_size_closes_the_connection_after_the_earlier_responses() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     for bad in [-1, 0, (100 << 20) + 1, 0x4745_5420, 0x1603_0102] {
         let mut client = fixture.connect();
         let good = frame(b'e', b"good");
@@ -70,7 +70,7 @@ fn an_invalid_size_closes_the_connection_after_the_earlier_responses() {
 
 #[test]
 fn an_invalid_size_that_arrives_in_pieces_closes_the_connection() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     client.write_all(&[0xff, 0xff]).unwrap();
     until(|| fixture.stats().bytes_in.value() == 2);

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn large_frames_complete_even_with_a_small_budget() {
     for loops in [1, 2] {
-        let fixture = Fixture::new(Config { loops, budget_bytes: 64 << 10, ..Config::default() });
+        let fixture = TestServer::new(Config { loops, budget_bytes: 64 << 10, ..Config::default() });
         let big = frame(b'e', &noise(2 << 20));
         std::thread::scope(|scope| {
             for _ in 0..6 {
@@ -25,7 +25,7 @@ fn large_frames_complete_even_with_a_small_budget() {
 
 #[test]
 fn small_requests_are_served_while_a_large_one_holds_the_budget() {
-    let fixture = Fixture::new(Config { budget_bytes: 1, ..Config::default() });
+    let fixture = TestServer::new(Config { budget_bytes: 1, ..Config::default() });
     let mut large = fixture.connect();
     let big = frame(b'e', &noise(1 << 20));
     large.write_all(&big[..100_000]).unwrap();

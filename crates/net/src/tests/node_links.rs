@@ -31,7 +31,7 @@ const LONG_PAUSE: Backoff = Backoff { first: PATIENCE, max: PATIENCE };
 /// declares 1 GiB. `partial`: the response declares 64 KiB and has less.
 struct TestNode {
     cluster: &'static str,
-    gate: Arc<Gate>,
+    gate: Arc<ResponseGate>,
 }
 
 impl Service for TestNode {
@@ -84,7 +84,7 @@ fn declare(outbox: &mut Outbox, size: u32, response: &[u8]) {
 
 /// A running [`TestNode`] with its address, and the certificates for its listener if that is encrypted.
 struct Node {
-    fixture: Fixture,
+    fixture: TestServer,
     tls: Option<Certificates>,
 }
 
@@ -114,10 +114,10 @@ impl Node {
     fn listen(address: SocketAddr, cluster: &'static str, tls: Option<Certificates>) -> Node {
         let tls_of_listener = tls.as_ref().map(|certificates| Arc::clone(&certificates.listener));
         let listener = Listener { tls: tls_of_listener, ..bind(address).unwrap().into() };
-        let gate = Arc::new(Gate::default());
+        let gate = Arc::new(ResponseGate::default());
         let service = Arc::new(TestNode { cluster, gate: Arc::clone(&gate) });
         Node {
-            fixture: Fixture { server: Server::start(Config::default(), vec![listener], service).unwrap(), gate },
+            fixture: TestServer { server: Server::start(Config::default(), vec![listener], service).unwrap(), gate },
             tls,
         }
     }

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn responses_to_pipelined_requests_come_in_order() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     let all: Vec<u8> = (0..2_000_u32).flat_map(|i| frame(b'e', &i.to_be_bytes())).collect();
     assert!(exchange(&mut client, &all) == all);
@@ -17,7 +17,7 @@ fn responses_to_pipelined_requests_come_in_order() {
 
 #[test]
 fn requests_without_a_response_leave_no_gap() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     client.write_all(&[frame(b'n', b""), frame(b'e', b"x"), frame(b'n', b""), frame(b'c', b"")].concat()).unwrap();
     assert_eq!(read_to_close(&mut client), frame(b'e', b"x"));
@@ -25,7 +25,7 @@ fn requests_without_a_response_leave_no_gap() {
 
 #[test]
 fn a_parked_request_delays_the_responses_to_later_ones() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     let requests = [frame(b'e', b"1"), frame(b'w', b"2"), frame(b'e', b"3"), frame(b'w', b"4"), frame(b'e', b"5")];
     let all = requests.concat();
@@ -43,7 +43,7 @@ fn a_parked_request_delays_the_responses_to_later_ones() {
 #[test]
 fn small_and_large_file_ranges_arrive_in_their_places() {
     let bytes = noise(6 << 20);
-    let (fixture, _dir) = Fixture::with_file(Config::default(), &bytes);
+    let (fixture, _dir) = TestServer::with_file(Config::default(), &bytes);
     let mut client = fixture.connect();
     let requests: [&[(u32, u32)]; 6] = [
         &[(0, 10)],
@@ -75,7 +75,7 @@ fn small_and_large_file_ranges_arrive_in_their_places() {
 #[test]
 fn a_file_shorter_than_its_response_closes_the_connection() {
     let bytes = noise(100_000);
-    let (fixture, _dir) = Fixture::with_file(Config::default(), &bytes);
+    let (fixture, _dir) = TestServer::with_file(Config::default(), &bytes);
     for len in [50_u32, 90_000] {
         let mut client = fixture.connect();
         let request = [20_000_u32.to_be_bytes(), len.to_be_bytes()].concat();
@@ -96,7 +96,7 @@ fn bytes_missing_from_the_page_cache_are_read_before_they_are_sent() {
     if file.is_cached(0, 8 << 20) {
         return;
     }
-    let fixture = Fixture::serving(Config::default(), TestService { file: Some(file), ..TestService::default() });
+    let fixture = TestServer::serving(Config::default(), TestService { file: Some(file), ..TestService::default() });
     let mut client = fixture.connect();
     for (at, len) in [(7 << 20, 100_u32), (3, 7 << 20), (5, 7 << 20)] {
         client.write_all(&frame(b'f', &[u32::to_be_bytes(at), len.to_be_bytes()].concat())).unwrap();
@@ -110,7 +110,7 @@ fn bytes_missing_from_the_page_cache_are_read_before_they_are_sent() {
 #[test]
 fn a_slow_reader_gets_everything_and_delays_no_other_client() {
     let bytes = noise(32 << 20);
-    let (fixture, _dir) = Fixture::with_file(Config::default(), &bytes);
+    let (fixture, _dir) = TestServer::with_file(Config::default(), &bytes);
     let mut slow = fixture.connect();
     let range = [0_u32.to_be_bytes(), (32_u32 << 20).to_be_bytes()].concat();
     slow.write_all(&frame(b'f', &range)).unwrap();
@@ -130,7 +130,7 @@ fn a_slow_reader_gets_everything_and_delays_no_other_client() {
 
 #[test]
 fn no_frame_is_handled_while_too_many_responses_are_unsent() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     let mut writer = client.try_clone().unwrap();
     let all: Vec<u8> = (0..400).flat_map(|i| frame(b'e', &noise(60_000 + i))).collect();
@@ -145,7 +145,7 @@ fn no_frame_is_handled_while_too_many_responses_are_unsent() {
 fn a_parked_request_ends_when_its_peer_has_closed() {
     for later_bytes in [vec![], frame(b'e', b"pipelined"), vec![0, 0, 0]] {
         // Only time shows whether a peer has closed or has merely finished sending.
-        let fixture = Fixture::new(Config { write_deadline: Duration::from_millis(100), ..Config::default() });
+        let fixture = TestServer::new(Config { write_deadline: Duration::from_millis(100), ..Config::default() });
         let mut client = fixture.connect();
         client.write_all(&frame(b'w', b"")).unwrap();
         until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);
@@ -159,7 +159,7 @@ fn a_parked_request_ends_when_its_peer_has_closed() {
 
 #[test]
 fn a_peer_that_has_finished_sending_gets_its_response() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     client.write_all(&[frame(b'w', b"waits"), frame(b'e', b"pipelined")].concat()).unwrap();
     until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);
@@ -172,7 +172,7 @@ fn a_peer_that_has_finished_sending_gets_its_response() {
 
 #[test]
 fn bytes_that_arrive_while_a_request_is_parked_are_read_afterwards() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut client = fixture.connect();
     client.write_all(&frame(b'w', b"first")).unwrap();
     until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);

@@ -3,16 +3,16 @@
 use std::net::TcpListener;
 
 use super::*;
-use crate::admission::connection_counts::{AcceptedConnection, Connections};
-use crate::connection::cold_reads::ColdReads;
-use crate::loop_inbox::{Inbox, Messages, Shutdown};
-use crate::memory::budget::Budget;
+use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
+use crate::connection::cold_reads::ColdReadPool;
+use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
+use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::{self, LoopHandle};
 
 #[test]
 fn connections_are_limited_and_a_closed_one_makes_room() {
     let limits = Arc::new(ConnectionLimits { max: 2, ..ConnectionLimits::default() });
-    let fixture = Fixture::serving(Config::default(), TestService { limits, ..TestService::default() });
+    let fixture = TestServer::serving(Config::default(), TestService { limits, ..TestService::default() });
     let mut first = fixture.connect();
     let mut second = fixture.connect();
     exchange(&mut first, &frame(b'e', b""));
@@ -29,14 +29,14 @@ fn connections_are_limited_and_a_closed_one_makes_room() {
 
 #[test]
 fn shutdown_closes_idle_connections_and_sends_pending_responses() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let mut idle = fixture.connect();
     exchange(&mut idle, &frame(b'e', b""));
     let mut waiting = fixture.connect();
     waiting.write_all(&frame(b'w', b"last")).unwrap();
     until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);
     let addr = fixture.server.local_addrs()[0];
-    let Fixture { server, gate } = fixture;
+    let TestServer { server, gate } = fixture;
     let stopping = std::thread::spawn(move || server.shutdown());
     assert_eq!(read_to_close(&mut idle), b"", "idle connections close at once");
     assert!(!stopping.is_finished(), "a response is pending");
@@ -48,7 +48,7 @@ fn shutdown_closes_idle_connections_and_sends_pending_responses() {
 
 #[test]
 fn shutdown_waits_for_pending_responses_only_until_its_deadline() {
-    let fixture = Fixture::new(Config { drain: Duration::from_millis(50), ..Config::default() });
+    let fixture = TestServer::new(Config { drain: Duration::from_millis(50), ..Config::default() });
     let mut waiting = fixture.connect();
     waiting.write_all(&frame(b'w', b"")).unwrap();
     until(|| fixture.gate.waiting.load(Ordering::SeqCst) == 1);
@@ -59,7 +59,7 @@ fn shutdown_waits_for_pending_responses_only_until_its_deadline() {
 
 #[test]
 fn a_dropped_server_closes_its_connections() {
-    let fixture = Fixture::new(Config { loops: 3, ..Config::default() });
+    let fixture = TestServer::new(Config { loops: 3, ..Config::default() });
     let mut client = fixture.connect();
     exchange(&mut client, &frame(b'e', b""));
     drop(fixture);
@@ -69,7 +69,7 @@ fn a_dropped_server_closes_its_connections() {
 #[test]
 fn tasks_of_another_event_loop_are_woken_through_its_inbox() {
     const WAITING: usize = 50;
-    let pair = Pair::start();
+    let pair = TwoEventLoops::start();
     let mut waiting: Vec<_> = (0..WAITING).map(|_| pair.connect_to(1)).collect();
     for client in &mut waiting {
         client.write_all(&frame(b'w', b"")).unwrap();
@@ -87,7 +87,7 @@ fn tasks_of_another_event_loop_are_woken_through_its_inbox() {
 
 #[test]
 fn tasks_of_the_same_event_loop_are_woken_without_the_inbox() {
-    let pair = Pair::start();
+    let pair = TwoEventLoops::start();
     let mut waiting = pair.connect_to(0);
     waiting.write_all(&frame(b'w', b"")).unwrap();
     until(|| pair.gate.waiting.load(Ordering::SeqCst) == 1);
@@ -99,24 +99,24 @@ fn tasks_of_the_same_event_loop_are_woken_without_the_inbox() {
 }
 
 /// Two event loops without listeners, for tests. The test chooses the event loop of each connection.
-struct Pair {
+struct TwoEventLoops {
     loops: Vec<LoopHandle>,
-    gate: Arc<Gate>,
+    gate: Arc<ResponseGate>,
     listener: TcpListener,
-    connections: Arc<Connections>,
+    connections: Arc<ConnectionCounter>,
 }
 
-impl Pair {
-    fn start() -> Pair {
+impl TwoEventLoops {
+    fn start() -> TwoEventLoops {
         let config = Arc::new(Config::default());
-        let budget = Arc::new(Budget::new(config.budget_bytes));
+        let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
         let service = Arc::new(TestService::default());
-        let cold_reads = Arc::new(ColdReads::new().unwrap());
+        let cold_reads = Arc::new(ColdReadPool::new().unwrap());
         let start = |i| {
             let (config, budget, cold_reads) = (Arc::clone(&config), Arc::clone(&budget), Arc::clone(&cold_reads));
             event_loop::spawn(i, config, budget, cold_reads, Arc::clone(&service)).unwrap()
         };
-        Pair {
+        TwoEventLoops {
             loops: (0..2).map(start).collect(),
             gate: Arc::clone(&service.gate),
             listener: TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap(),
@@ -137,7 +137,7 @@ impl Pair {
 
     fn end(self) {
         for one in self.loops {
-            one.inbox.post(|messages| messages.shutdown = Some(Shutdown::Now));
+            one.inbox.post(|messages| messages.shutdown = Some(ShutdownMode::Now));
             one.thread.join().unwrap();
         }
     }
@@ -154,8 +154,8 @@ fn messages_of_one_batch_wake_the_event_loop_once() {
     let woken = Arc::new(Count(AtomicUsize::new(0)));
     let waker = Arc::clone(&woken).into();
     let cx = Context::from_waker(&waker);
-    let inbox = Inbox::default();
-    let mut messages = Messages::default();
+    let inbox = LoopInbox::default();
+    let mut messages = InboxMessages::default();
     assert!(inbox.poll_take(&cx, &mut messages).is_pending());
     for batch in 1..=3 {
         for _ in 0..10 {
@@ -180,7 +180,7 @@ fn the_error_for_a_port_in_use_names_the_port() {
 
 #[test]
 fn an_event_loop_replies_to_pings_until_it_has_ended() {
-    let fixture = Fixture::new(Config::default());
+    let fixture = TestServer::new(Config::default());
     let observers = fixture.server.observers();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     let ping = |observer: &crate::LoopObserver| {

@@ -16,20 +16,20 @@ fn now_ms() -> i64 {
 type Client = StreamOwned<ClientConnection, TcpStream>;
 
 /// A test server with an encrypted listener, and the authority that signed its certificate.
-struct Encrypted {
-    fixture: Fixture,
+struct TlsTestServer {
+    fixture: TestServer,
     authority: Authority,
     dir: tempfile::TempDir,
 }
 
-impl Encrypted {
-    fn new(config: Config, client_auth: ClientAuth, service: TestService) -> Encrypted {
-        Encrypted::signed_at(now_ms(), Settings { client_auth, ..Settings::default() }, config, service)
+impl TlsTestServer {
+    fn new(config: Config, client_auth: ClientAuth, service: TestService) -> TlsTestServer {
+        TlsTestServer::signed_at(now_ms(), Settings { client_auth, ..Settings::default() }, config, service)
     }
 
     /// Starts a server whose certificate is valid for a year from `signed_ms` on, in milliseconds since 1970. `settings` has
     /// everything except the stores.
-    fn signed_at(signed_ms: i64, settings: Settings, config: Config, service: TestService) -> Encrypted {
+    fn signed_at(signed_ms: i64, settings: Settings, config: Config, service: TestService) -> TlsTestServer {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::open(&Disk::real(), dir.path(), signed_ms).unwrap();
         authority.renew_server(&["localhost".to_owned()], signed_ms).unwrap();
@@ -40,7 +40,7 @@ impl Encrypted {
         let listener = Listener { tls: Some(Arc::new(listener)), ..socket.into() };
         let gate = Arc::clone(&service.gate);
         let server = Server::start(config, vec![listener], Arc::new(service)).unwrap();
-        Encrypted { fixture: Fixture { server, gate }, authority, dir }
+        TlsTestServer { fixture: TestServer { server, gate }, authority, dir }
     }
 
     /// Returns the TLS configuration of a client that trusts the server. If `name` is given, the client presents a certificate
@@ -86,7 +86,7 @@ fn read(client: &mut Client, len: usize) -> Vec<u8> {
 
 #[test]
 fn requests_of_many_sizes_are_answered() {
-    let encrypted = Encrypted::new(Config::default(), ClientAuth::None, TestService::default());
+    let encrypted = TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default());
     let mut client = encrypted.connect_as(None);
     for size in [0, 1, 500, 16_300, 16_400, 65_536, 262_144, 300_000, 3 << 20] {
         let request = frame(b'e', &noise(size));
@@ -105,7 +105,8 @@ fn a_slow_reader_gets_every_byte_of_files_and_echoes() {
     let path = dir.path().join("log");
     Disk::real().write_atomic(&path, &content).unwrap();
     let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
-    let encrypted = Encrypted::new(Config::default(), ClientAuth::None, TestService { file, ..TestService::default() });
+    let encrypted =
+        TlsTestServer::new(Config::default(), ClientAuth::None, TestService { file, ..TestService::default() });
     let mut client = encrypted.connect_as(None);
     let ranges: [(u32, u32); 3] = [(7, 5 << 20), (0, 100), (1 << 20, 1 << 20)];
     let body: Vec<u8> = ranges.iter().flat_map(|(at, len)| [at.to_be_bytes(), len.to_be_bytes()].concat()).collect();
@@ -126,7 +127,7 @@ fn a_slow_reader_gets_every_byte_of_files_and_echoes() {
 
 #[test]
 fn a_parked_request_is_answered_and_the_next_one_after_it() {
-    let encrypted = Encrypted::new(Config::default(), ClientAuth::None, TestService::default());
+    let encrypted = TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default());
     let (mut waiting, mut opening) = (encrypted.connect_as(None), encrypted.connect_as(None));
     let requests = [frame(b'w', b"first"), frame(b'e', b"second")].concat();
     waiting.write_all(&requests).unwrap();
@@ -138,7 +139,7 @@ fn a_parked_request_is_answered_and_the_next_one_after_it() {
 
 #[test]
 fn only_clients_with_a_trusted_certificate_pass_a_listener_that_requires_one() {
-    let encrypted = Encrypted::new(Config::default(), ClientAuth::Required, TestService::default());
+    let encrypted = TlsTestServer::new(Config::default(), ClientAuth::Required, TestService::default());
     let request = frame(b'e', b"hello");
     let mut known = encrypted.connect_as(Some("alice"));
     known.write_all(&request).unwrap();
@@ -155,7 +156,7 @@ fn only_clients_with_a_trusted_certificate_pass_a_listener_that_requires_one() {
 /// allocate 352 MB (KAFKA-4090).
 #[test]
 fn a_client_without_tls_gets_no_alert() {
-    let encrypted = Encrypted::new(Config::default(), ClientAuth::None, TestService::default());
+    let encrypted = TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default());
     let mut client = encrypted.fixture.connect();
     client.write_all(&frame(b'e', b"hello")).unwrap();
     assert_eq!(read_to_close(&mut client), b"");
@@ -165,8 +166,8 @@ fn a_client_without_tls_gets_no_alert() {
 #[test]
 fn a_client_that_trusts_another_authority_is_counted() {
     let (encrypted, other) = (
-        Encrypted::new(Config::default(), ClientAuth::None, TestService::default()),
-        Encrypted::new(Config::default(), ClientAuth::None, TestService::default()),
+        TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default()),
+        TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default()),
     );
     let host = ServerName::try_from("localhost").unwrap();
     let connection = ClientConnection::new(other.client_config(None), host).unwrap();
@@ -185,10 +186,11 @@ fn each_reason_for_a_failed_handshake_is_counted_by_itself() {
         cipher_suites: list("TLS_AES_128_GCM_SHA256"),
         ..Settings::default()
     };
-    let open = |signed_ms| Encrypted::signed_at(signed_ms, settings.clone(), Config::default(), TestService::default());
+    let open =
+        |signed_ms| TlsTestServer::signed_at(signed_ms, settings.clone(), Config::default(), TestService::default());
     let (server, expired, foreign) = (open(now_ms()), open(now_ms() - 400 * DAY_MS), open(now_ms()));
     let anonymous = Settings { truststore_location: Some(server.authority.certificate_file()), ..Settings::default() };
-    let with_certificate = |of: &Encrypted, signed_ms| {
+    let with_certificate = |of: &TlsTestServer, signed_ms| {
         let file = of.dir.path().join("client");
         of.authority.new_client("client", 1, signed_ms).unwrap().write(&Disk::real(), &file).unwrap();
         Settings { keystore_location: Some(file), ..anonymous.clone() }
@@ -216,7 +218,7 @@ fn each_reason_for_a_failed_handshake_is_counted_by_itself() {
 #[test]
 fn peers_that_never_complete_the_handshake_are_closed_while_others_are_served() {
     let config = Config { handshake: Duration::from_millis(200), ..Config::default() };
-    let encrypted = Encrypted::new(config, ClientAuth::None, TestService::default());
+    let encrypted = TlsTestServer::new(config, ClientAuth::None, TestService::default());
     let mut silent: Vec<TcpStream> = (0..50).map(|_| encrypted.fixture.connect()).collect();
     // The start of a record with a handshake message.
     silent.iter_mut().step_by(2).for_each(|peer| peer.write_all(&[22, 3, 1, 2]).unwrap());
@@ -239,7 +241,7 @@ fn encrypted_peers_that_read_no_file_are_closed_when_memory_is_short() {
     Disk::real().write_atomic(&path, &noise(16 << 20)).unwrap();
     let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
     let config = Config { budget_bytes: 1, sweep: Duration::from_millis(20), ..Config::default() };
-    let encrypted = Encrypted::new(config, ClientAuth::None, TestService { file, ..TestService::default() });
+    let encrypted = TlsTestServer::new(config, ClientAuth::None, TestService { file, ..TestService::default() });
     let range = [0_u32.to_be_bytes(), (16_u32 << 20).to_be_bytes()].concat();
     // Each peer reads an echo of another length before, so that the sockets are full at different positions of the file.
     let _peers = [0, 5_000, 11_000, 17_000].map(|len| {

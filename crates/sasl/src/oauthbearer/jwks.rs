@@ -14,7 +14,7 @@ const KEYS_MAX: usize = 64;
 
 /// A set of public keys with which an identity provider signs tokens. The set is empty if the provider has withdrawn all of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Jwks(Vec<Key>);
+pub struct Jwks(Vec<Jwk>);
 
 /// The reason why a set of keys can't be used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -28,16 +28,16 @@ pub enum JwksError {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Key {
+struct Jwk {
     /// The name of the key, which tokens repeat; `None` for a key without a name.
     id: Option<String>,
     /// The only algorithm for which the key may be used; `None` for all that fit its type.
     algorithm: Option<String>,
-    public: Public,
+    public: PublicKey,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Public {
+enum PublicKey {
     Rsa {
         modulus: Vec<u8>,
         exponent: Vec<u8>,
@@ -54,7 +54,7 @@ impl Jwks {
         if keys.len() > KEYS_MAX {
             return Err(JwksError::TooMany);
         }
-        Ok(Jwks(keys.iter().filter_map(Key::parse).collect()))
+        Ok(Jwks(keys.iter().filter_map(Jwk::parse).collect()))
     }
 
     /// Returns whether no key can verify signatures, so that every token is refused.
@@ -69,15 +69,15 @@ impl Jwks {
 
     /// Returns whether one of the keys has signed `message` with this algorithm. With a key id, only the key with this name counts.
     pub(super) fn verify(&self, id: Option<&str>, algorithm: &str, message: &[u8], signature: &[u8]) -> bool {
-        let is_meant = |key: &&Key| {
+        let is_meant = |key: &&Jwk| {
             id.is_none_or(|id| key.may_be(id)) && key.algorithm.as_deref().is_none_or(|only| only == algorithm)
         };
         self.0.iter().filter(is_meant).any(|key| key.public.verify(algorithm, message, signature))
     }
 }
 
-impl Key {
-    fn parse(json: &Value) -> Option<Key> {
+impl Jwk {
+    fn parse(json: &Value) -> Option<Jwk> {
         let text = |name: &str| json[name].as_str().map(str::to_owned);
         let bytes = |name: &str| URL_SAFE_NO_PAD.decode(json[name].as_str()?.trim_end_matches('=')).ok();
         if json["use"].as_str().is_some_and(|purpose| purpose != "sig") {
@@ -90,15 +90,15 @@ impl Key {
                     |name| bytes(name).map(|n| n.into_iter().skip_while(|byte| *byte == 0).collect::<Vec<_>>());
                 let (modulus, exponent) = (number("n")?, number("e")?);
                 // RSA keys have at least 2,048 bits (RFC 7518, section 3.3).
-                (modulus.len() >= 256).then_some(Public::Rsa { modulus, exponent })?
+                (modulus.len() >= 256).then_some(PublicKey::Rsa { modulus, exponent })?
             }
-            ("EC", Some("P-256")) => Public::Curve("ES256", point(&bytes("x")?, &bytes("y")?, 32)?),
-            ("EC", Some("P-384")) => Public::Curve("ES384", point(&bytes("x")?, &bytes("y")?, 48)?),
-            ("EC", Some("P-521")) => Public::Curve("ES512", point(&bytes("x")?, &bytes("y")?, 66)?),
-            ("OKP", Some("Ed25519")) => Public::Curve("EdDSA", bytes("x").filter(|x| x.len() == 32)?),
+            ("EC", Some("P-256")) => PublicKey::Curve("ES256", point(&bytes("x")?, &bytes("y")?, 32)?),
+            ("EC", Some("P-384")) => PublicKey::Curve("ES384", point(&bytes("x")?, &bytes("y")?, 48)?),
+            ("EC", Some("P-521")) => PublicKey::Curve("ES512", point(&bytes("x")?, &bytes("y")?, 66)?),
+            ("OKP", Some("Ed25519")) => PublicKey::Curve("EdDSA", bytes("x").filter(|x| x.len() == 32)?),
             _ => return None,
         };
-        Some(Key { id: text("kid"), algorithm: text("alg"), public })
+        Some(Jwk { id: text("kid"), algorithm: text("alg"), public })
     }
 
     fn may_be(&self, id: &str) -> bool {
@@ -106,10 +106,10 @@ impl Key {
     }
 }
 
-impl Public {
+impl PublicKey {
     fn verify(&self, algorithm: &str, message: &[u8], signature: &[u8]) -> bool {
         match self {
-            Public::Rsa { modulus, exponent } => {
+            PublicKey::Rsa { modulus, exponent } => {
                 let parameters: &RsaParameters = match algorithm {
                     "RS256" => &RSA_PKCS1_2048_8192_SHA256,
                     "RS384" => &RSA_PKCS1_2048_8192_SHA384,
@@ -123,7 +123,7 @@ impl Public {
                 let key = RsaPublicKeyComponents { n: modulus, e: exponent };
                 key.verify(parameters, message, signature).is_ok()
             }
-            Public::Curve(only, point) if *only == algorithm => {
+            PublicKey::Curve(only, point) if *only == algorithm => {
                 let parameters: &'static dyn VerificationAlgorithm = match algorithm {
                     "ES256" => &ECDSA_P256_SHA256_FIXED,
                     "ES384" => &ECDSA_P384_SHA384_FIXED,
@@ -132,7 +132,7 @@ impl Public {
                 };
                 UnparsedPublicKey::new(parameters, point).verify(message, signature).is_ok()
             }
-            Public::Curve(..) => false,
+            PublicKey::Curve(..) => false,
         }
     }
 }

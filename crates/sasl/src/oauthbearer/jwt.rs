@@ -22,7 +22,7 @@ pub struct TokenRules {
 
 /// A token that was accepted.
 #[derive(Debug, PartialEq, Eq)]
-pub struct AcceptedToken {
+pub struct ValidatedJwt {
     /// The name of the user.
     pub user: String,
     /// The time when the token expires, in milliseconds since 1970.
@@ -31,7 +31,7 @@ pub struct AcceptedToken {
 
 impl TokenRules {
     /// Checks `token` at the time `now_ms`, which is in milliseconds since 1970.
-    pub(crate) fn check(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> Result<AcceptedToken, TokenError> {
+    pub(crate) fn check(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> Result<ValidatedJwt, TokenError> {
         let keys = keys.ok_or(TokenError::NoKeys)?;
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Format)?;
         let (header, claims) = signed.split_once('.').ok_or(TokenError::Format)?;
@@ -61,7 +61,7 @@ impl TokenRules {
         object(token.split('.').nth(1)?).ok()?[&self.user_claim].as_str().map(str::to_owned)
     }
 
-    fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<AcceptedToken, TokenError> {
+    fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<ValidatedJwt, TokenError> {
         let invalid = |name: &str| TokenError::Claim(name.to_owned());
         // The bound keeps the sums and the milliseconds below from overflowing.
         let seconds = |name: &str| claims[name].as_f64().filter(|time| time.abs() < 1e11).map(|time| time as i64);
@@ -92,7 +92,7 @@ impl TokenRules {
         }
         let user = claims[&*self.user_claim].as_str().map(str::trim).filter(|user| !user.is_empty());
         let user = user.ok_or_else(|| invalid(&self.user_claim))?.to_owned();
-        Ok(AcceptedToken { user, expires_ms: expires_s * 1000 })
+        Ok(ValidatedJwt { user, expires_ms: expires_s * 1000 })
     }
 }
 

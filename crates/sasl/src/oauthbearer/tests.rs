@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::jwks::{Jwks, JwksError};
-use super::jwt::{AcceptedToken, TokenRules};
+use super::jwt::{TokenRules, ValidatedJwt};
 use super::message::{BearerMessage, with_token};
 use crate::jwt_error::TokenError;
 use crate::password::Password;
@@ -15,15 +15,15 @@ use crate::server_error::Failure;
 const NOW_S: i64 = 1_800_000_000;
 
 /// An identity provider with one key of each kind.
-struct Provider {
+struct TestIdentityProvider {
     curve: EcdsaKeyPair,
     rsa: RsaKeyPair,
 }
 
-impl Provider {
-    fn new() -> Provider {
+impl TestIdentityProvider {
+    fn new() -> TestIdentityProvider {
         let curve = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap();
-        Provider { curve, rsa: RsaKeyPair::generate(aws_lc_rs::rsa::KeySize::Rsa2048).unwrap() }
+        TestIdentityProvider { curve, rsa: RsaKeyPair::generate(aws_lc_rs::rsa::KeySize::Rsa2048).unwrap() }
     }
 
     fn keys(&self) -> Jwks {
@@ -78,11 +78,11 @@ fn claims(change: &Value) -> Value {
 
 #[test]
 fn a_token_must_fulfil_every_rule() {
-    let (provider, rules) = (Provider::new(), rules());
+    let (provider, rules) = (TestIdentityProvider::new(), rules());
     let (keys, now_ms) = (provider.keys(), NOW_S * 1000);
     let check =
         |header: Value, change: Value| rules.check(Some(&keys), &provider.sign(&header, &claims(&change)), now_ms);
-    let accepted = Ok(AcceptedToken { user: "alice".to_owned(), expires_ms: (NOW_S + 60) * 1000 });
+    let accepted = Ok(ValidatedJwt { user: "alice".to_owned(), expires_ms: (NOW_S + 60) * 1000 });
     for header in
         [json!({"alg": "ES256", "kid": "curve"}), json!({"alg": "ES256"}), json!({"alg": "RS256", "kid": "rsa"})]
     {
@@ -117,14 +117,14 @@ fn a_token_must_fulfil_every_rule() {
     assert_eq!(check(json!({"alg": "ES256", "crit": ["b64"]}), json!({})), Err(TokenError::Format));
     let token = provider.sign(&curve(), &claims(&json!({})));
     assert_eq!(rules.check(None, &token, now_ms), Err(TokenError::NoKeys));
-    let stranger = Provider::new().sign(&curve(), &claims(&json!({})));
+    let stranger = TestIdentityProvider::new().sign(&curve(), &claims(&json!({})));
     assert!(matches!(rules.check(Some(&keys), &stranger, now_ms), Err(TokenError::Signature(_))));
 }
 
 /// Only a token that would be accepted with another key is a reason to get newer keys.
 #[test]
 fn a_token_lacks_a_key_if_nothing_else_is_wrong_with_it() {
-    let (provider, rules) = (Provider::new(), rules());
+    let (provider, rules) = (TestIdentityProvider::new(), rules());
     let (keys, none) = (provider.keys(), Jwks::parse(br#"{"keys":[]}"#).unwrap());
     let lacks = |keys: Option<&Jwks>, header: Value, change: Value| {
         rules.lacks_key(keys, &provider.sign(&header, &claims(&change)), NOW_S * 1000)
@@ -140,7 +140,7 @@ fn a_token_lacks_a_key_if_nothing_else_is_wrong_with_it() {
 
 #[test]
 fn a_set_without_keys_for_signatures_accepts_no_token() {
-    let (provider, rules) = (Provider::new(), rules());
+    let (provider, rules) = (TestIdentityProvider::new(), rules());
     for json in
         [r#"{"keys":[]}"#, r#"{"keys":[{"kty":"RSA","n":"AQAB","e":"AQAB"},{"kty":"EC","crv":"P-256","x":"AQAB"}]}"#]
     {

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::credential::{ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramCredential, ScramKeys};
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::password::Password;
-use crate::saslprep::{PrepareError, check_text};
+use crate::saslprep::{SaslprepError, check_text};
 
 /// A user to add, such as `SCRAM-SHA-512=[name=admin,password=secret]`.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ pub enum PasswordSource {
 
 /// The reason why a user cannot be added.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum AdditionError {
+pub enum BootstrapUserError {
     /// The text doesn't have the format of `--add-scram`.
     #[error("expected SCRAM-SHA-512=[name=NAME,passwordfile=FILE], or SCRAM-SHA-256")]
     Format,
@@ -59,23 +59,23 @@ pub enum AdditionError {
     Base64(&'static str),
     /// The name cannot be used.
     #[error("the name cannot be used: {0}")]
-    Name(PrepareError),
+    Name(SaslprepError),
     /// The password cannot be used.
     #[error("the password cannot be used: {0}")]
-    Password(PrepareError),
+    Password(SaslprepError),
 }
 
 impl FromStr for ScramAddition {
-    type Err = AdditionError;
+    type Err = BootstrapUserError;
 
-    fn from_str(text: &str) -> Result<ScramAddition, AdditionError> {
-        let (mechanism, fields) = text.trim().split_once('=').ok_or(AdditionError::Format)?;
-        let Some(Mechanism::Scram(hash)) = Mechanism::parse(mechanism) else { return Err(AdditionError::Format) };
+    fn from_str(text: &str) -> Result<ScramAddition, BootstrapUserError> {
+        let (mechanism, fields) = text.trim().split_once('=').ok_or(BootstrapUserError::Format)?;
+        let Some(Mechanism::Scram(hash)) = Mechanism::parse(mechanism) else { return Err(BootstrapUserError::Format) };
         let fields = fields.strip_prefix('[').and_then(|fields| fields.strip_suffix(']'));
         let (mut name, mut source, mut salt, mut iterations) = (None, None, None, ITERATIONS_DEFAULT);
-        for field in fields.ok_or(AdditionError::Format)?.split(',') {
+        for field in fields.ok_or(BootstrapUserError::Format)?.split(',') {
             // The value may be a password, which no error shows.
-            let (key, value) = field.split_once('=').ok_or(AdditionError::Format)?;
+            let (key, value) = field.split_once('=').ok_or(BootstrapUserError::Format)?;
             let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value);
             match key {
                 "name" => name = Some(value.to_owned()),
@@ -83,19 +83,19 @@ impl FromStr for ScramAddition {
                 "passwordfile" => source = Some(PasswordSource::File(value.to_owned())),
                 "passwordenv" => source = Some(PasswordSource::Variable(value.to_owned())),
                 "saltedpassword" => source = Some(PasswordSource::Salted(Password::new(value))),
-                "salt" => salt = Some(STANDARD.decode(value).map_err(|_| AdditionError::Base64("salt"))?),
-                "iterations" => iterations = value.parse().map_err(|_| AdditionError::Iterations)?,
-                _ => return Err(AdditionError::Field),
+                "salt" => salt = Some(STANDARD.decode(value).map_err(|_| BootstrapUserError::Base64("salt"))?),
+                "iterations" => iterations = value.parse().map_err(|_| BootstrapUserError::Iterations)?,
+                _ => return Err(BootstrapUserError::Field),
             }
         }
-        let name = name.ok_or(AdditionError::Missing("name"))?;
-        check_text(&name).map_err(AdditionError::Name)?;
+        let name = name.ok_or(BootstrapUserError::Missing("name"))?;
+        check_text(&name).map_err(BootstrapUserError::Name)?;
         if !ITERATIONS.contains(&iterations) {
-            return Err(AdditionError::Iterations);
+            return Err(BootstrapUserError::Iterations);
         }
-        let source = source.ok_or(AdditionError::Missing("password"))?;
+        let source = source.ok_or(BootstrapUserError::Missing("password"))?;
         if matches!(source, PasswordSource::Salted(_)) && salt.is_none() {
-            return Err(AdditionError::Missing("salt"));
+            return Err(BootstrapUserError::Missing("salt"));
         }
         Ok(ScramAddition { hash, name, source, iterations, salt })
     }
@@ -108,14 +108,14 @@ impl ScramAddition {
         &self,
         password: &Password,
         random: [u8; SALT_RANDOM_LEN],
-    ) -> Result<ScramCredential, AdditionError> {
+    ) -> Result<ScramCredential, BootstrapUserError> {
         let iterations = self.iterations;
         if let (PasswordSource::Salted(salted), Some(salt)) = (&self.source, &self.salt) {
-            let salted = STANDARD.decode(salted.reveal()).map_err(|_| AdditionError::Base64("saltedpassword"))?;
+            let salted = STANDARD.decode(salted.reveal()).map_err(|_| BootstrapUserError::Base64("saltedpassword"))?;
             let keys = ScramKeys::of_salted(self.hash, &salted);
             return Ok(ScramCredential { salt: salt.as_slice().into(), iterations, keys });
         }
-        check_text(password.reveal()).map_err(AdditionError::Password)?;
+        check_text(password.reveal()).map_err(BootstrapUserError::Password)?;
         Ok(match &self.salt {
             Some(salt) => ScramCredential {
                 salt: salt.as_slice().into(),
@@ -131,7 +131,7 @@ impl ScramAddition {
 mod tests {
     use super::*;
 
-    fn error(text: &str) -> AdditionError {
+    fn error(text: &str) -> BootstrapUserError {
         text.parse::<ScramAddition>().expect_err(text)
     }
 
@@ -159,19 +159,19 @@ mod tests {
 
     #[test]
     fn mistakes_are_named_without_the_password() {
-        assert_eq!(error("alice:secret"), AdditionError::Format);
-        assert_eq!(error("PLAIN=[name=a,password=b]"), AdditionError::Format);
-        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,c]"), AdditionError::Format);
-        assert_eq!(error("SCRAM-SHA-512=[name=a,user=b]"), AdditionError::Field);
+        assert_eq!(error("alice:secret"), BootstrapUserError::Format);
+        assert_eq!(error("PLAIN=[name=a,password=b]"), BootstrapUserError::Format);
+        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,c]"), BootstrapUserError::Format);
+        assert_eq!(error("SCRAM-SHA-512=[name=a,user=b]"), BootstrapUserError::Field);
         let comma = error("SCRAM-SHA-512=[name=alice,password=my,secret=word]");
         assert!(!comma.to_string().contains("secret") && !format!("{comma:?}").contains("secret"), "{comma}");
-        assert_eq!(error("SCRAM-SHA-512=[password=b]"), AdditionError::Missing("name"));
-        assert_eq!(error("SCRAM-SHA-512=[name=a]"), AdditionError::Missing("password"));
-        assert_eq!(error("SCRAM-SHA-512=[name=a,saltedpassword=AA==]"), AdditionError::Missing("salt"));
-        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,iterations=4095]"), AdditionError::Iterations);
-        assert_eq!(error("SCRAM-SHA-512=[name=,password=b]"), AdditionError::Name(PrepareError::Empty));
+        assert_eq!(error("SCRAM-SHA-512=[password=b]"), BootstrapUserError::Missing("name"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a]"), BootstrapUserError::Missing("password"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a,saltedpassword=AA==]"), BootstrapUserError::Missing("salt"));
+        assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,iterations=4095]"), BootstrapUserError::Iterations);
+        assert_eq!(error("SCRAM-SHA-512=[name=,password=b]"), BootstrapUserError::Name(SaslprepError::Empty));
         let empty = "SCRAM-SHA-512=[name=a,password=]".parse::<ScramAddition>().unwrap();
         let refused = empty.credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
-        assert_eq!(refused, Err(AdditionError::Password(PrepareError::Empty)));
+        assert_eq!(refused, Err(BootstrapUserError::Password(SaslprepError::Empty)));
     }
 }

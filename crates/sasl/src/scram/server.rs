@@ -25,7 +25,7 @@ pub struct Accounts<'a> {
 
 /// The state of the server after its first message.
 #[derive(Debug)]
-pub struct Challenged {
+pub struct AwaitingClientProof {
     hash: ScramHash,
     /// The name that the client claims.
     pub name: String,
@@ -43,7 +43,7 @@ pub struct Challenged {
     signed: String,
 }
 
-impl Challenged {
+impl AwaitingClientProof {
     /// Handles the client's first message. Returns the next state with the server's first message. `nonce` is a random
     /// text.
     pub fn new(
@@ -51,7 +51,7 @@ impl Challenged {
         message: &[u8],
         nonce: &str,
         accounts: Accounts<'_>,
-    ) -> Result<(Challenged, Vec<u8>), Failure> {
+    ) -> Result<(AwaitingClientProof, Vec<u8>), Failure> {
         let first = ClientFirst::parse(message)?;
         // An unknown name gets a made-up account, and fails only at the proof, as a wrong password does.
         let account = match first.has_token {
@@ -61,7 +61,7 @@ impl Challenged {
         let nonce = format!("{}{nonce}", first.nonce);
         let salt = STANDARD.encode(&account.credential.salt);
         let challenge = format!("r={nonce},s={salt},i={}", account.credential.iterations);
-        let state = Challenged {
+        let state = AwaitingClientProof {
             hash,
             is_other: first.acts_as.is_some_and(|other| other != first.name),
             account,

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use proptest::prelude::*;
 
 use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramLook};
-use super::server::{AccountOf, Accounts as ServerAccounts, Challenged};
+use super::server::{AccountOf, Accounts as ServerAccounts, AwaitingClientProof};
 use super::{client, message};
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::password::Password;
@@ -38,7 +38,7 @@ fn both_sides_send_the_messages_of_the_standard() {
         let bare = client::first_bare("user", NONCE, false);
         let account_of = |_: ScramHash, _: &str| ScramAccount::new(credential.clone());
         let (server, challenge) =
-            Challenged::new(hash, &client::first(&bare), SERVER_NONCE, users(&account_of)).unwrap();
+            AwaitingClientProof::new(hash, &client::first(&bare), SERVER_NONCE, users(&account_of)).unwrap();
         assert_eq!(String::from_utf8_lossy(&challenge), format!("r={NONCE}{SERVER_NONCE},s={SALT},i=4096"));
         let (last, expected) = client::finish(hash, &password, (&bare, NONCE), &challenge).unwrap();
         assert_eq!(String::from_utf8_lossy(&last), format!("c=biws,r={NONCE}{SERVER_NONCE},p={proof}"));
@@ -60,7 +60,8 @@ fn only_the_nonce_of_the_client_may_be_repeated() {
     for (nonce, is_accepted) in
         [("cs", true), ("ccs", true), ("cccs", false), ("xcs", false), ("cscs", false), ("cc", false), ("s", false)]
     {
-        let (server, challenge) = Challenged::new(hash, &client::first(&bare), "s", users(&account_of)).unwrap();
+        let (server, challenge) =
+            AwaitingClientProof::new(hash, &client::first(&bare), "s", users(&account_of)).unwrap();
         let signed = format!("{bare},{},c=biws,r={nonce}", String::from_utf8(challenge).unwrap());
         let mask = sign(hash, &credential.keys.stored, signed.as_bytes());
         let proof: Vec<u8> = client_key.as_ref().iter().zip(mask.as_ref()).map(|(key, mask)| key ^ mask).collect();
@@ -192,8 +193,9 @@ fn a_client_refuses_a_false_server() {
 fn a_replayed_or_changed_last_message_fails() {
     let accounts = Accounts::new(ScramHash::Sha256, "first");
     let account_of = |_: ScramHash, _: &str| accounts.alice.clone();
-    let begin =
-        |nonce: &str, first: &str| Challenged::new(accounts.hash, first.as_bytes(), nonce, users(&account_of)).unwrap();
+    let begin = |nonce: &str, first: &str| {
+        AwaitingClientProof::new(accounts.hash, first.as_bytes(), nonce, users(&account_of)).unwrap()
+    };
     let (password, bare) = (Password::new("first"), client::first_bare("alice", "abc", false));
     let (server, challenge) = begin("one", &format!("n,,{bare}"));
     let (last, _) = client::finish(accounts.hash, &password, (&bare, "abc"), &challenge).unwrap();
@@ -218,7 +220,7 @@ proptest! {
             account.clone()
         };
         let bare = client::first_bare(&user, "c", false);
-        let (server, challenge) = Challenged::new(hash, &client::first(&bare), "s", users(&account_of)).unwrap();
+        let (server, challenge) = AwaitingClientProof::new(hash, &client::first(&bare), "s", users(&account_of)).unwrap();
         let (last, _) = client::finish(hash, &Password::new(&*other), (&bare, "c"), &challenge).unwrap();
         prop_assert_eq!(server.finish(&last).is_ok(), password == other);
         prop_assert!(message::ClientFirst::parse(&client::first(&bare)).unwrap().name == user);

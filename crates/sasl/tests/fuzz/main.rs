@@ -32,11 +32,11 @@ const CLOCK_SKEW_S: i64 = 30;
 const PASSWORD: &str = "hunter2";
 
 /// An identity provider with one key.
-struct Provider(Ed25519KeyPair);
+struct TestIdentityProvider(Ed25519KeyPair);
 
-impl Provider {
-    fn new() -> Provider {
-        Provider(Ed25519KeyPair::generate().unwrap())
+impl TestIdentityProvider {
+    fn new() -> TestIdentityProvider {
+        TestIdentityProvider(Ed25519KeyPair::generate().unwrap())
     }
 
     fn keys(&self) -> String {
@@ -66,19 +66,19 @@ fn claims() -> String {
 }
 
 /// The side of a server with the user `alice`.
-struct Door {
+struct TestServer {
     plain: PlainUsers,
     accounts: [ScramAccount; 2],
     rules: TokenRules,
     keys: Jwks,
 }
 
-impl Door {
-    fn new(provider: &Provider) -> Door {
+impl TestServer {
+    fn new(provider: &TestIdentityProvider) -> TestServer {
         let password = Password::new(PASSWORD);
         // One iteration, so that a login takes no time.
         let account = |hash| ScramAccount::new(ScramCredential::new(hash, &password, 1, [7; SALT_RANDOM_LEN]));
-        Door {
+        TestServer {
             plain: PlainUsers::new([("alice", PASSWORD)]),
             accounts: ScramHash::ALL.map(account),
             rules: TokenRules {
@@ -127,8 +127,8 @@ fn server(mechanism: &str) -> Server {
 #[test]
 fn damaged_messages_let_in_only_their_owner() {
     let run = Run::new("messages of logins", 60_000);
-    let (provider, stranger) = (Provider::new(), Provider::new());
-    let (door, tokens) = (Door::new(&provider), [provider.token("EdDSA"), stranger.token("EdDSA")]);
+    let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
+    let (door, tokens) = (TestServer::new(&provider), [provider.token("EdDSA"), stranger.token("EdDSA")]);
     let mut let_in = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
@@ -169,8 +169,8 @@ fn damaged_messages_let_in_only_their_owner() {
 #[test]
 fn damaged_tokens_are_accepted_only_for_their_claims() {
     let run = Run::new("tokens", 12_000);
-    let provider = Provider::new();
-    let door = Door::new(&provider);
+    let provider = TestIdentityProvider::new();
+    let door = TestServer::new(&provider);
     let mut accepted = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
@@ -193,7 +193,7 @@ fn damaged_tokens_are_accepted_only_for_their_claims() {
 }
 
 /// Returns a set with a key of each type, after damage to one of its numbers or to its text.
-fn damaged_keys(random: &mut Random, provider: &Provider) -> Vec<u8> {
+fn damaged_keys(random: &mut Random, provider: &TestIdentityProvider) -> Vec<u8> {
     let ours = provider.0.public_key().as_ref();
     let mut numbers = [ours, &[5; 32], &[6; 32], &[0xfd; 256], &[1, 0, 1]].map(<[u8]>::to_vec);
     let damaged = random.below(8);
@@ -214,8 +214,8 @@ fn damaged_keys(random: &mut Random, provider: &Provider) -> Vec<u8> {
 #[test]
 fn damaged_keys_accept_no_token_of_a_stranger() {
     let run = Run::new("keys", 4_000);
-    let (provider, stranger) = (Provider::new(), Provider::new());
-    let (mut door, token) = (Door::new(&provider), provider.token("EdDSA"));
+    let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
+    let (mut door, token) = (TestServer::new(&provider), provider.token("EdDSA"));
     let foreign = ["EdDSA", "ES256", "RS256", "PS512", "none"].map(|algorithm| stranger.token(algorithm));
     let mut used = 0;
     for mut case in run.each() {
@@ -235,7 +235,7 @@ fn clients_trust_no_damaged_server() {
     let run = Run::new("messages of servers", 1_000);
     let (hash, password) = (ScramHash::Sha256, Password::new(PASSWORD));
     let account = ScramAccount::new(ScramCredential::new(hash, &password, 4096, [7; SALT_RANDOM_LEN]));
-    let door = Door { accounts: [account.clone(), account], ..Door::new(&Provider::new()) };
+    let door = TestServer { accounts: [account.clone(), account], ..TestServer::new(&TestIdentityProvider::new()) };
     let login = Arc::new(Login::Scram { hash, user: "alice".to_owned(), password, is_delegated: false });
     let mut trusted = 0;
     for mut case in run.each() {

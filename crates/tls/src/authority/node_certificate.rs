@@ -28,7 +28,7 @@ use crate::certificate::signature::key_parts;
 use crate::certificate::{Certificate, Name};
 use crate::der::Malformed;
 use crate::settings::Settings;
-use crate::store_formats::entries::Passwords;
+use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::pem;
 
 /// The text before the signed bytes, so that the signature is worth nothing elsewhere.
@@ -103,7 +103,7 @@ impl CertificateRequest {
 
 /// Returns the certificate of the authority that made the `invitation`, which is given in PEM.
 pub fn inviting_authority(invitation: &[u8]) -> Result<Certificate, AuthorityError> {
-    let contents = pem::read(invitation, Passwords::default());
+    let contents = pem::read(invitation, StorePasswords::default());
     let last = contents.ok().and_then(|contents| Certificate::parse(&contents.certificates.last()?.der).ok());
     let authority = last.filter(|last| last.is_authority);
     authority.ok_or_else(|| refused("the file is no invitation: `ottla cert node` makes one"))
@@ -130,7 +130,7 @@ impl Authority {
     /// # Errors
     /// The request is damaged, or comes from somebody who was neither invited nor is a node.
     pub fn check_request(&self, request: &[u8], now_ms: i64) -> Result<CheckedRequest, AuthorityError> {
-        let contents = pem::read(request, Passwords::default()).map_err(|_| refused("it is damaged"))?;
+        let contents = pem::read(request, StorePasswords::default()).map_err(|_| refused("it is damaged"))?;
         let [wanted, proof] = &*contents.certificates else { return Err(refused("it is damaged")) };
         let signature = pem::find(request, SIGNATURE).ok_or_else(|| refused("it has no signature"))?;
         let proof = Certificate::parse(&proof.der).map_err(|Malformed| refused("it is damaged"))?;
@@ -168,7 +168,7 @@ impl Authority {
                  new invitation (`ottla cert node`) when its certificate has ended",
             ));
         }
-        let key = NodeKey(point_of(&wanted.public_key).ok_or_else(|| refused("its key has another algorithm"))?);
+        let key = NodePublicKey(point_of(&wanted.public_key).ok_or_else(|| refused("its key has another algorithm"))?);
         let name = |name: &Name| match name {
             Name::Dns(_) | Name::Ip(_) => Ok(name.to_string()),
             Name::Other(..) => Err(refused("it has names of an unknown kind")),
@@ -240,9 +240,9 @@ impl MemberCertificate {
 }
 
 /// The public key of another node: a point on the curve P-256.
-struct NodeKey(Vec<u8>);
+struct NodePublicKey(Vec<u8>);
 
-impl PublicKeyData for NodeKey {
+impl PublicKeyData for NodePublicKey {
     fn der_bytes(&self) -> &[u8] {
         &self.0
     }
@@ -257,7 +257,7 @@ fn refused(reason: &str) -> AuthorityError {
 }
 
 fn first_certificate(bytes: &[u8]) -> Option<Certificate> {
-    let contents = pem::read(bytes, Passwords::default()).ok()?;
+    let contents = pem::read(bytes, StorePasswords::default()).ok()?;
     Certificate::parse(&contents.certificates.first()?.der).ok()
 }
 

@@ -1,6 +1,6 @@
 //! The distinguished name of a certificate's subject or issuer, written as Java writes it.
 //!
-//! Kafka's principals are such texts, and access rules compare them letter by letter. So [`to_java`] follows
+//! Kafka's principals are such texts, and ACLs compare them letter by letter. So [`to_java`] follows
 //! `X500Principal.getName()` of the JDK, which writes RFC 2253 with choices of its own: `emailAddress` and all other types
 //! outside of RFC 2253 appear as numbers with their value in hexadecimal digits.
 

@@ -6,10 +6,10 @@ use aws_lc_rs::digest;
 use host::Disk;
 
 use crate::certificate::Certificate;
-use crate::keystore::Store;
+use crate::keystore::Keystore;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
-use crate::store_formats::entries::Passwords;
+use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::store_error::StoreError;
 
 const KEYSTORE: &str = "ssl.keystore.location";
@@ -32,12 +32,12 @@ const SYSTEM_AUTHORITIES: &[&str] = &[
 
 /// The bytes of the keystore and the truststore that settings name, not decoded yet.
 pub(crate) struct StoreFiles {
-    keystore: Option<Source>,
-    truststore: Option<Source>,
+    keystore: Option<StoreBytes>,
+    truststore: Option<StoreBytes>,
 }
 
 /// The bytes of one store, with the key of the setting and the file that they come from.
-struct Source {
+struct StoreBytes {
     key: &'static str,
     file: Option<String>,
     bytes: Vec<u8>,
@@ -73,17 +73,18 @@ impl StoreFiles {
     }
 
     /// Returns the content of the keystore, or `None` if the settings name none.
-    pub(crate) fn keystore(&self, settings: &Settings) -> Result<Option<Store>, ConfigError> {
-        let passwords = Passwords { store: settings.keystore_password.as_ref(), key: settings.key_password.as_ref() };
-        let store = self.keystore.as_ref().map(|source| source.open(|bytes| Store::read_keystore(bytes, passwords)));
+    pub(crate) fn keystore(&self, settings: &Settings) -> Result<Option<Keystore>, ConfigError> {
+        let passwords =
+            StorePasswords { store: settings.keystore_password.as_ref(), key: settings.key_password.as_ref() };
+        let store = self.keystore.as_ref().map(|source| source.open(|bytes| Keystore::read_keystore(bytes, passwords)));
         store.transpose()
     }
 
     /// Returns the trusted certificates, or `None` if the settings name no truststore.
     pub(crate) fn trusted(&self, settings: &Settings) -> Result<Option<Vec<Certificate>>, ConfigError> {
-        let passwords = Passwords { store: settings.truststore_password.as_ref(), key: None };
+        let passwords = StorePasswords { store: settings.truststore_password.as_ref(), key: None };
         let trusted =
-            self.truststore.as_ref().map(|source| source.open(|bytes| Store::read_truststore(bytes, passwords)));
+            self.truststore.as_ref().map(|source| source.open(|bytes| Keystore::read_truststore(bytes, passwords)));
         trusted.transpose()
     }
 }
@@ -92,10 +93,10 @@ impl StoreFiles {
 pub(crate) fn system_authorities(disk: &Disk) -> Result<Vec<Certificate>, ConfigError> {
     let bytes = SYSTEM_AUTHORITIES.iter().find_map(|file| read_file(disk, Path::new(file)).ok());
     let bytes = bytes.ok_or(ConfigError::NoSystemAuthorities)?;
-    Store::read_truststore(&bytes, Passwords::default()).map_err(|_| ConfigError::NoSystemAuthorities)
+    Keystore::read_truststore(&bytes, StorePasswords::default()).map_err(|_| ConfigError::NoSystemAuthorities)
 }
 
-impl Source {
+impl StoreBytes {
     fn open<T>(&self, read: impl Fn(&[u8]) -> Result<T, StoreError>) -> Result<T, ConfigError> {
         read(&self.bytes).map_err(|error| ConfigError::Store { key: self.key, file: self.file.clone(), error })
     }
@@ -106,15 +107,15 @@ fn source(
     disk: &Disk,
     (location_key, location): (&'static str, Option<&Path>),
     (value_key, value): (&'static str, Option<String>),
-) -> Result<Option<Source>, ConfigError> {
+) -> Result<Option<StoreBytes>, ConfigError> {
     match (location, value) {
         (None, None) => Ok(None),
         (Some(_), Some(_)) => Err(ConfigError::Conflict(location_key, value_key)),
-        (None, Some(value)) => Ok(Some(Source { key: value_key, file: None, bytes: value.into_bytes() })),
+        (None, Some(value)) => Ok(Some(StoreBytes { key: value_key, file: None, bytes: value.into_bytes() })),
         (Some(path), None) => {
             let file = path.display().to_string();
             match read_file(disk, path) {
-                Ok(bytes) => Ok(Some(Source { key: location_key, file: Some(file), bytes })),
+                Ok(bytes) => Ok(Some(StoreBytes { key: location_key, file: Some(file), bytes })),
                 Err(error) => Err(ConfigError::Store { key: location_key, file: Some(file), error }),
             }
         }

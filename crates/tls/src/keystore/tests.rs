@@ -1,10 +1,10 @@
 //! Keystores and truststores in all formats are read: small ones kept in `golden/`, and others made by the tools of this machine.
 
-use super::Store;
+use super::Keystore;
 use crate::secret::Secret;
-use crate::store_formats::entries::Passwords;
+use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::store_error::StoreError;
-use crate::test_keystores::{PASSWORD, Workshop};
+use crate::test_keystores::{PASSWORD, TestKeystores};
 
 /// Keystores in different formats and encryptions, each with its file name and one private key, all with the same certificate.
 const GOLDEN: &[(&str, &[u8])] = &[
@@ -25,16 +25,16 @@ const TRUSTSTORE: &[u8] = include_bytes!("../../golden/trust.p12");
 
 /// Calls `read` with `store` as the password of the golden store `name`, and with the password of its private key, which is
 /// another one only in the JKS store.
-fn with_passwords<T>(name: &str, store: &str, read: impl Fn(Passwords<'_>) -> T) -> T {
+fn with_passwords<T>(name: &str, store: &str, read: impl Fn(StorePasswords<'_>) -> T) -> T {
     let key = Secret::new(if name.ends_with("jks") { "other-word" } else { store });
     let store = Secret::new(store);
-    read(Passwords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
+    read(StorePasswords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
 }
 
 #[test]
 fn every_golden_store_has_its_key_and_certificate() {
     for (name, bytes) in GOLDEN {
-        let store = with_passwords(name, PASSWORD, |passwords| Store::read_keystore(bytes, passwords));
+        let store = with_passwords(name, PASSWORD, |passwords| Keystore::read_keystore(bytes, passwords));
         let store = store.unwrap_or_else(|error| panic!("{name}: {error}"));
         let [identity] = store.identities.as_slice() else { panic!("{name}: {store:?}") };
         assert_eq!(identity.certificate().subject, r"CN=golden,O=Example\, Inc.,C=DE", "{name}");
@@ -46,9 +46,9 @@ fn every_golden_store_has_its_key_and_certificate() {
 #[test]
 fn a_wrong_password_is_named_as_the_cause() {
     for (name, bytes) in GOLDEN.iter().filter(|(name, _)| *name != "p12-plain.p12") {
-        let store = with_passwords(name, "wrong", |passwords| Store::read_keystore(bytes, passwords));
+        let store = with_passwords(name, "wrong", |passwords| Keystore::read_keystore(bytes, passwords));
         assert_eq!(store.unwrap_err(), StoreError::WrongPassword, "{name}");
-        let store = Store::read_keystore(bytes, Passwords::default());
+        let store = Keystore::read_keystore(bytes, StorePasswords::default());
         assert_eq!(store.unwrap_err(), StoreError::NoPassword, "{name}");
     }
 }
@@ -56,7 +56,7 @@ fn a_wrong_password_is_named_as_the_cause() {
 #[test]
 fn truststores_are_read_as_in_java() {
     let password = Secret::new(PASSWORD);
-    let read = |bytes, store| Store::read_truststore(bytes, Passwords { store, key: None });
+    let read = |bytes, store| Keystore::read_truststore(bytes, StorePasswords { store, key: None });
     let subject = |bytes, store| read(bytes, store).map(|trusted| trusted[0].subject.clone());
     assert_eq!(subject(TRUSTSTORE, Some(&password)).unwrap(), r"CN=golden,O=Example\, Inc.,C=DE");
     assert_eq!(subject(TRUSTSTORE, None), Err(StoreError::NoPassword));
@@ -66,7 +66,7 @@ fn truststores_are_read_as_in_java() {
 
 #[test]
 fn what_is_no_store_is_named() {
-    let read = |bytes: &[u8]| Store::read_keystore(bytes, Passwords::default()).unwrap_err();
+    let read = |bytes: &[u8]| Keystore::read_keystore(bytes, StorePasswords::default()).unwrap_err();
     assert_eq!(read(b"hello"), StoreError::UnknownFormat);
     assert_eq!(read(b""), StoreError::UnknownFormat);
     assert_eq!(read(&[0xce, 0xce, 0xce, 0xce, 0, 0]), StoreError::Jceks);
@@ -77,8 +77,8 @@ fn what_is_no_store_is_named() {
 
 #[test]
 fn stores_of_keytool_and_openssl_are_read() {
-    let Some(workshop) = Workshop::open() else { return };
-    workshop.run(
+    let Some(stores) = TestKeystores::open() else { return };
+    stores.run(
         r#"
         make() { keytool -genkeypair -keyalg "$1" -alias a -dname "CN=made" -ext SAN=dns:made.example -validity 9 -storepass $P "${@:3}" -keystore $2; }
         make RSA rsa.p12 -storetype pkcs12 &
@@ -98,18 +98,18 @@ fn stores_of_keytool_and_openssl_are_read() {
         "#,
     );
     let password = Secret::new(PASSWORD);
-    let passwords = Passwords { store: Some(&password), key: None };
+    let passwords = StorePasswords { store: Some(&password), key: None };
     for name in
         ["rsa.p12", "old.p12", "key.jks", "plain.pem", "pkcs1.pem", "encrypted.pem", "openssl.p12", "legacy.p12"]
     {
-        let store = Store::read_keystore(&workshop.read(name), passwords);
+        let store = Keystore::read_keystore(&stores.read(name), passwords);
         let store = store.unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(store.identities[0].certificate().subject, "CN=made", "{name}");
     }
     for name in ["nokeys.p12", "rsa.crt", "rsa.der", "openssl.p12", "key.jks"] {
-        let trusted = Store::read_truststore(&workshop.read(name), passwords);
+        let trusted = Keystore::read_truststore(&stores.read(name), passwords);
         assert_eq!(trusted.unwrap_or_else(|error| panic!("{name}: {error}")).len(), 1, "{name}");
     }
-    let dsa = Store::read_keystore(&workshop.read("dsa.p12"), passwords);
+    let dsa = Keystore::read_keystore(&stores.read("dsa.p12"), passwords);
     assert_eq!(dsa.unwrap_err(), StoreError::UnsupportedKey);
 }

@@ -1,6 +1,6 @@
 //! Rules give the same principals as in Kafka's `SslPrincipalMapperTest`, and as Java's `String.replaceAll` does.
 
-use super::{Case, PrincipalError, PrincipalMapper, Rule};
+use super::{CaseConversion, MappingRule, PrincipalError, PrincipalMapper};
 
 fn mapped(rules: &str, distinguished_name: &str) -> Result<String, PrincipalError> {
     PrincipalMapper::new(rules).unwrap_or_else(|error| panic!("{rules}: {error}")).name(distinguished_name)
@@ -85,12 +85,12 @@ fn rules_are_split_as_in_kafka() {
     }
 }
 
-fn to_text(rule: &Rule) -> String {
-    let Rule::Replace(rule) = rule else { return "DEFAULT".to_owned() };
+fn to_text(rule: &MappingRule) -> String {
+    let MappingRule::Replace(rule) = rule else { return "DEFAULT".to_owned() };
     let case = match rule.case {
-        Case::Kept => "",
-        Case::Lower => "/L",
-        Case::Upper => "/U",
+        CaseConversion::Kept => "",
+        CaseConversion::Lower => "/L",
+        CaseConversion::Upper => "/U",
     };
     format!("RULE:{}/{}{case}", rule.pattern.as_str(), rule.template)
 }
@@ -114,6 +114,6 @@ fn patterns_mean_what_they_mean_in_java() {
 #[test]
 fn names_without_a_rule_are_errors() {
     assert_eq!(mapped("RULE:CN=b/b/", "CN=a"), Err(PrincipalError::NoRule("CN=a".to_owned())));
-    assert_eq!(mapped("RULE:CN=a/$1/", "CN=a"), Err(PrincipalError::Replacement("$1".to_owned())));
+    assert_eq!(mapped("RULE:CN=a/$1/", "CN=a"), Err(PrincipalError::ReplacementRule("$1".to_owned())));
     assert_eq!(PrincipalMapper::new("DEFAULT").unwrap().name_of_peer(None).unwrap(), "ANONYMOUS");
 }

@@ -14,8 +14,8 @@ use crate::secret::Secret;
 use crate::settings::config_error::ConfigError;
 use crate::settings::config_warning::Warning;
 use crate::settings::{ClientAuth, Settings};
-use crate::test_keystores::{PASSWORD, Workshop, now_ms};
-use crate::trust::PeerError;
+use crate::test_keystores::{PASSWORD, TestKeystores, now_ms};
+use crate::trust::PeerCertificateError;
 
 /// Commands of the shell that make an authority, and a function that signs certificates with it. Its arguments are the name of
 /// the file, the subject and an extension.
@@ -99,9 +99,9 @@ keyUsage = digitalSignature, keyEncipherment
 /// work for the listener and the client. The keys are shorter, and the commands ask no questions.
 #[test]
 fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
-    let Some(workshop) = Workshop::open() else { return };
-    Disk::real().write_atomic(&workshop.path("openssl-ca.cnf"), CA_CONFIG.as_bytes()).unwrap();
-    workshop.run(
+    let Some(stores) = TestKeystores::open() else { return };
+    Disk::real().write_atomic(&stores.path("openssl-ca.cnf"), CA_CONFIG.as_bytes()).unwrap();
+    stores.run(
         r#"
         echo 01 > serial.txt
         touch index.txt
@@ -119,9 +119,9 @@ fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
     );
     let server_settings = Settings {
         client_auth: ClientAuth::Required,
-        ..workshop.settings("server.keystore.jks", "server.truststore.jks")
+        ..stores.settings("server.keystore.jks", "server.truststore.jks")
     };
-    let client_settings = workshop.settings("client.keystore.jks", "client.truststore.jks");
+    let client_settings = stores.settings("client.keystore.jks", "client.truststore.jks");
     assert_eq!(server(&server_settings).1, []);
     for host in ["localhost", "127.0.0.1"] {
         let connected = connect(&server_settings, &client_settings, host);
@@ -131,8 +131,8 @@ fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
 
 #[test]
 fn peers_are_refused_for_the_right_reason() {
-    let Some(workshop) = Workshop::open() else { return };
-    workshop.run(&format!(
+    let Some(stores) = TestKeystores::open() else { return };
+    stores.run(&format!(
         r#"{AUTHORITY}
         sign server "/CN=server" "subjectAltName=DNS:localhost"
         sign client "/CN=client" "extendedKeyUsage=clientAuth"
@@ -142,17 +142,19 @@ fn peers_are_refused_for_the_right_reason() {
         cat self.key self.crt > self.pem
         "#
     ));
-    let with_auth = |keystore| Settings { client_auth: ClientAuth::Required, ..workshop.settings(keystore, "ca.pem") };
+    let with_auth = |keystore| Settings { client_auth: ClientAuth::Required, ..stores.settings(keystore, "ca.pem") };
     let reason = |server: &Settings, client: &Settings, host: &str| match connect(server, client, host) {
         Err(Error::InvalidCertificate(reason)) => reason,
         other => panic!("{other:?}"),
     };
     let explained = |reason: CertificateError| match reason {
-        CertificateError::Other(OtherError(reason)) => reason.downcast_ref::<PeerError>().cloned().expect("our reason"),
+        CertificateError::Other(OtherError(reason)) => {
+            reason.downcast_ref::<PeerCertificateError>().cloned().expect("our reason")
+        }
         other => panic!("{other:?}"),
     };
-    let client = workshop.settings("client.pem", "ca.pem");
-    let nobody = workshop.settings("", "ca.pem");
+    let client = stores.settings("client.pem", "ca.pem");
+    let nobody = stores.settings("", "ca.pem");
 
     assert!(connect(&with_auth("server.pem"), &client, "localhost").is_ok());
     assert_eq!(connect(&with_auth("server.pem"), &nobody, "localhost"), Err(Error::NoCertificatesPresented));
@@ -160,21 +162,21 @@ fn peers_are_refused_for_the_right_reason() {
     assert!(matches!(wrong_host, CertificateError::NotValidForNameContext { .. }), "{wrong_host:?}");
     let foreign = reason(&with_auth("self.pem"), &client, "localhost");
     assert_eq!(foreign, CertificateError::UnknownIssuer);
-    let foreign = reason(&with_auth("server.pem"), &workshop.settings("self.pem", "ca.pem"), "localhost");
+    let foreign = reason(&with_auth("server.pem"), &stores.settings("self.pem", "ca.pem"), "localhost");
     assert_eq!(foreign, CertificateError::UnknownIssuer);
 
     // Java takes all of these. The reasons name the command that makes a better one.
     let common = explained(reason(&with_auth("common.pem"), &client, "localhost"));
-    assert_eq!(common, PeerError::NoNames("CN=localhost".to_owned()));
+    assert_eq!(common, PeerCertificateError::NoNames("CN=localhost".to_owned()));
     assert!(common.to_string().contains("openssl x509 -req"));
     let marked = explained(reason(&with_auth("marked.pem"), &client, "localhost"));
-    assert_eq!(marked, PeerError::NoNames("CN=marked".to_owned()));
+    assert_eq!(marked, PeerCertificateError::NoNames("CN=marked".to_owned()));
     for (name, bytes) in VERSION_1 {
-        Disk::real().write_atomic(&workshop.path(name), bytes).unwrap();
+        Disk::real().write_atomic(&stores.path(name), bytes).unwrap();
     }
-    let trusts_old = workshop.settings("", "old-ca.pem");
-    let old = explained(reason(&workshop.settings("old.pem", ""), &trusts_old, "localhost"));
-    assert_eq!(old, PeerError::OldVersion("CN=localhost".to_owned()));
+    let trusts_old = stores.settings("", "old-ca.pem");
+    let old = explained(reason(&stores.settings("old.pem", ""), &trusts_old, "localhost"));
+    assert_eq!(old, PeerCertificateError::OldVersion("CN=localhost".to_owned()));
     assert!(matches!(server(&with_auth("common.pem")).1.as_slice(), [Warning::NoNames(_)]));
     assert!(matches!(server(&with_auth("old.pem")).1.as_slice(), [Warning::OldVersion(_)]));
 
@@ -185,7 +187,7 @@ fn peers_are_refused_for_the_right_reason() {
     assert_eq!(reason(&with_auth("self.pem"), &unchecked, "localhost"), CertificateError::UnknownIssuer);
 
     // A certificate that is itself in the truststore is trusted, although openssl marks it as an authority.
-    let trusts_self = workshop.settings("self.pem", "self.crt");
+    let trusts_self = stores.settings("self.pem", "self.crt");
     let self_signed = Settings { client_auth: ClientAuth::Required, ..trusts_self.clone() };
     assert_eq!(connect(&self_signed, &trusts_self, "localhost").unwrap().1, "CN=self");
     let wrong_host = reason(&self_signed, &trusts_self, "other.example");
@@ -194,9 +196,9 @@ fn peers_are_refused_for_the_right_reason() {
 
 #[test]
 fn of_a_list_the_supported_entries_are_used() {
-    let Some(workshop) = Workshop::open() else { return };
-    workshop.run(&format!(r#"{AUTHORITY} sign server "/CN=server" "subjectAltName=DNS:localhost""#));
-    let settings = workshop.settings("server.pem", "ca.pem");
+    let Some(stores) = TestKeystores::open() else { return };
+    stores.run(&format!(r#"{AUTHORITY} sign server "/CN=server" "subjectAltName=DNS:localhost""#));
+    let settings = stores.settings("server.pem", "ca.pem");
     let list = |entries: &[&str]| entries.iter().map(ToString::to_string).collect::<Vec<_>>();
 
     let old = Settings { enabled_protocols: list(&["TLSv1.2", "TLSv1.1"]), ..settings.clone() };
@@ -221,9 +223,9 @@ fn of_a_list_the_supported_entries_are_used() {
 
 #[test]
 fn errors_name_the_key_and_no_password() {
-    let Some(workshop) = Workshop::open() else { return };
-    workshop.run("keytool -genkeypair -keyalg EC -alias a -dname CN=a -storepass $P -keystore a.p12");
-    let good = workshop.settings("a.p12", "");
+    let Some(stores) = TestKeystores::open() else { return };
+    stores.run("keytool -genkeypair -keyalg EC -alias a -dname CN=a -storepass $P -keystore a.p12");
+    let good = stores.settings("a.p12", "");
     let wrong = Settings { keystore_password: Some(Secret::new("wrong-word")), ..good.clone() };
     let error = Server::new(&wrong, &Disk::real(), now_ms()).map(drop).unwrap_err();
     assert!(error.to_string().starts_with("ssl.keystore.location=/"), "{error}");
@@ -231,7 +233,7 @@ fn errors_name_the_key_and_no_password() {
     let shown = format!("{error:?} {wrong:?} {good:?} {:?}", server(&good));
     assert!(!shown.contains("wrong-word") && !shown.contains(PASSWORD), "{shown}");
 
-    let missing = Server::new(&workshop.settings("b.p12", ""), &Disk::real(), now_ms()).map(drop).unwrap_err();
+    let missing = Server::new(&stores.settings("b.p12", ""), &Disk::real(), now_ms()).map(drop).unwrap_err();
     assert!(missing.to_string().contains("b.p12: the file cannot be read"), "{missing}");
     let auth = Settings { client_auth: ClientAuth::Requested, ..good.clone() };
     assert_eq!(Server::new(&auth, &Disk::real(), now_ms()).map(drop).unwrap_err(), ConfigError::NoTruststore);

@@ -15,18 +15,18 @@ const CIPHER_SUITES: &str = "ssl.cipher.suites";
 
 /// The versions of TLS and the cipher suites that a connection may use.
 #[derive(Debug)]
-pub(crate) struct Algorithms {
+pub(crate) struct VersionsAndCiphers {
     pub(crate) versions: Vec<&'static SupportedProtocolVersion>,
     pub(crate) provider: Arc<CryptoProvider>,
 }
 
-impl Algorithms {
+impl VersionsAndCiphers {
     /// Chooses the TLS versions and cipher suites that `settings` allow and that are supported. Adds a warning for each list with
     /// unsupported entries.
     ///
     /// # Errors
     /// No allowed version or cipher suite is supported.
-    pub(crate) fn choose(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<Algorithms, ConfigError> {
+    pub(crate) fn choose(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<VersionsAndCiphers, ConfigError> {
         let versions = choose(PROTOCOLS, &settings.enabled_protocols, version, "TLSv1.2, TLSv1.3", warnings)?;
         let mut provider = aws_lc_rs::default_provider();
         if !settings.cipher_suites.is_empty() {
@@ -37,7 +37,7 @@ impl Algorithms {
         if !provider.cipher_suites.iter().any(|suite| versions.contains(&suite.version())) {
             return Err(ConfigError::NoCommonVersion);
         }
-        Ok(Algorithms { versions, provider: Arc::new(provider) })
+        Ok(VersionsAndCiphers { versions, provider: Arc::new(provider) })
     }
 
     /// Removes TLS 1.3 if `protocol`, the value of `ssl.protocol`, is older.

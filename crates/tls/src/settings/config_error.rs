@@ -1,6 +1,6 @@
 //! [`ConfigError`]: the reasons why the settings `ssl.*` cannot be used.
 
-use crate::principal_mapper::RuleError;
+use crate::principal_mapper::MappingRuleError;
 use crate::store_formats::store_error::StoreError;
 
 /// The reason why settings cannot be used for encrypted connections. Each text names the key to change.
@@ -65,7 +65,7 @@ pub enum ConfigError {
     EngineFactory,
     /// `ssl.principal.mapping.rules` is not valid.
     #[error("ssl.principal.mapping.rules: {0}")]
-    Rules(#[from] RuleError),
+    Rules(#[from] MappingRuleError),
     /// No list of the system's trusted authorities was found.
     #[error(
         "this system has no list of trusted authorities: install the package ca-certificates, or set ssl.truststore.location \

@@ -1,4 +1,4 @@
-//! [`Contents`]: the private keys and certificates of a keystore or truststore, before each key is paired with its certificate.
+//! [`StoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with its certificate.
 
 use rustls::pki_types::PrivateKeyDer;
 
@@ -6,7 +6,7 @@ use crate::secret::Secret;
 
 /// The passwords with which a keystore or truststore is read.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Passwords<'a> {
+pub(crate) struct StorePasswords<'a> {
     pub(crate) store: Option<&'a Secret>,
     /// The password of the private keys, if it is not that of the store.
     pub(crate) key: Option<&'a Secret>,
@@ -14,7 +14,7 @@ pub(crate) struct Passwords<'a> {
 
 /// The private keys and certificates that were read from a keystore or truststore.
 #[derive(Debug, Default)]
-pub(crate) struct Contents {
+pub(crate) struct StoreEntries {
     pub(crate) keys: Vec<KeyEntry>,
     pub(crate) certificates: Vec<CertificateEntry>,
 }

@@ -14,7 +14,7 @@ use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Reader};
 use crate::secret::Secret;
-use crate::store_formats::entries::{CertificateEntry, Contents, KeyEntry, Passwords};
+use crate::store_formats::entries::{CertificateEntry, KeyEntry, StoreEntries, StorePasswords};
 use crate::store_formats::store_error::StoreError;
 
 /// The first bytes of a JKS store.
@@ -23,19 +23,20 @@ pub(crate) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const HASH_LEN: usize = 20;
 
 /// Reads a JKS store. Without a password the hash over the content is not checked, as in Java.
-pub(crate) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, StoreError> {
+pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
     let (content, hash) = bytes.split_last_chunk::<HASH_LEN>().ok_or(StoreError::Damaged)?;
     if let Some(password) = passwords.store {
         let expected = sha1(&[&utf16(password), b"Mighty Aphrodite", content]);
         constant_time::verify_slices_are_equal(&expected, hash).map_err(|_| StoreError::WrongPassword)?;
     }
-    let mut input = Input(content.get(MAGIC.len()..).ok_or(StoreError::Damaged)?);
+    let mut input = JksReader(content.get(MAGIC.len()..).ok_or(StoreError::Damaged)?);
     let version = input.number()?;
     let entries = input.number()?;
-    let mut contents = Contents::default();
+    let mut contents = StoreEntries::default();
     for _ in 0..entries {
         let tag = input.number()?;
         let alias = input.text()?;
+        // The time at which the entry was made.
         input.take(8)?;
         match tag {
             1 => {
@@ -57,7 +58,7 @@ pub(crate) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
 }
 
 /// Decrypts a private key: salt, the key XORed with a chain of hashes that starts from password and salt, and a hash of the key.
-fn decrypt_key(encrypted: &[u8], passwords: Passwords<'_>) -> Result<Vec<u8>, StoreError> {
+fn decrypt_key(encrypted: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut info = Reader::new(encrypted).sequence()?;
     let algorithm = der::dotted(info.sequence()?.oid()?);
     if algorithm != "1.3.6.1.4.1.42.2.17.1.1" {
@@ -91,9 +92,9 @@ fn sha1(parts: &[&[u8]]) -> [u8; HASH_LEN] {
 }
 
 /// The part of a JKS store that is not read yet.
-struct Input<'a>(&'a [u8]);
+struct JksReader<'a>(&'a [u8]);
 
-impl<'a> Input<'a> {
+impl<'a> JksReader<'a> {
     fn take(&mut self, len: usize) -> Result<&'a [u8], StoreError> {
         let (taken, rest) = self.0.split_at_checked(len).ok_or(StoreError::Damaged)?;
         self.0 = rest;

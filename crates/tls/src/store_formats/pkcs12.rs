@@ -7,7 +7,7 @@ use aws_lc_rs::{digest, hmac};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Element, Reader};
-use crate::store_formats::entries::{CertificateEntry, Contents, KeyEntry, Passwords};
+use crate::store_formats::entries::{CertificateEntry, KeyEntry, StoreEntries, StorePasswords};
 use crate::store_formats::password_encryption;
 use crate::store_formats::store_error::StoreError;
 
@@ -25,21 +25,23 @@ const TRUSTED_KEY_USAGE: &str = "2.16.840.1.113894.746875.1.1";
 const DEPTH_MAX: u32 = 4;
 
 /// Reads a PKCS#12 store. Without a password the MAC is not checked and encrypted certificates are passed over, as in Java.
-pub(crate) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, StoreError> {
+pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
     let mut store = Reader::new(bytes).sequence()?;
+    // The version, which changes nothing here.
     store.small_integer()?;
     let (content_type, content) = content_info(store.sequence()?)?;
     if content_type != DATA {
         return Err(StoreError::UnsupportedEncryption(content_type));
     }
     let safes = content.ok_or(StoreError::Damaged)?.inside().octets()?;
+    // The MAC is optional, and cannot be checked without a password.
     if let Some(password) = passwords.store
         && !store.is_empty()
     {
         verify_mac(store.sequence()?, password.reveal(), &safes)?;
     }
 
-    let mut contents = Contents::default();
+    let mut contents = StoreEntries::default();
     let mut is_certificate_hidden = false;
     let mut safes = Reader::new(&safes).sequence()?;
     while !safes.is_empty() {
@@ -47,6 +49,7 @@ pub(crate) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
         let content = content.ok_or(StoreError::Damaged)?;
         match content_type.as_str() {
             DATA => read_bags(&content.inside().octets()?, passwords, &mut contents, 0)?,
+            // No error yet: another safe may have certificates that need no password.
             ENCRYPTED_DATA if passwords.store.is_none() => is_certificate_hidden = true,
             ENCRYPTED_DATA => read_bags(&decrypt_safe(content, passwords)?, passwords, &mut contents, 0)?,
             _ => {}
@@ -75,9 +78,11 @@ fn verify_mac(mut mac: Reader<'_>, password: &str, content: &[u8]) -> Result<(),
     };
     let tag = expected.octets()?;
     let salt = mac.octets()?;
+    // DER leaves out a field that has its default, which is 1 (RFC 7292, section 4).
     let iterations = if mac.is_empty() { 1 } else { mac.small_integer()? };
     let iterations = password_encryption::checked_iterations(iterations)?;
     let is_valid = |password: &[u8]| {
+        // 3 selects the key of a MAC (RFC 7292, appendix B.3).
         let key = password_encryption::derive_pkcs12(hash, 3, password, &salt, iterations, hash.output_len());
         hmac::verify(&hmac::Key::new(hmac_algorithm, &key), content, &tag).is_ok()
     };
@@ -89,7 +94,7 @@ fn verify_mac(mut mac: Reader<'_>, password: &str, content: &[u8]) -> Result<(),
     }
 }
 
-fn decrypt_safe(content: Element<'_>, passwords: Passwords<'_>) -> Result<Vec<u8>, StoreError> {
+fn decrypt_safe(content: Element<'_>, passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut encrypted = content.inside().sequence()?;
     encrypted.small_integer()?;
     let mut info = encrypted.sequence()?;
@@ -100,13 +105,18 @@ fn decrypt_safe(content: Element<'_>, passwords: Passwords<'_>) -> Result<Vec<u8
     Ok(password_encryption::decrypt(algorithm, password.reveal(), &data)?)
 }
 
-fn read_bags(bytes: &[u8], passwords: Passwords<'_>, contents: &mut Contents, depth: u32) -> Result<(), StoreError> {
+fn read_bags(
+    bytes: &[u8],
+    passwords: StorePasswords<'_>,
+    contents: &mut StoreEntries,
+    depth: u32,
+) -> Result<(), StoreError> {
     let mut bags = Reader::new(bytes).sequence()?;
     while !bags.is_empty() {
         let mut bag = bags.sequence()?;
         let kind = der::dotted(bag.oid()?);
         let value = bag.expect(0xa0)?;
-        let Attributes { alias, is_trusted } = Attributes::read(bag)?;
+        let BagAttributes { alias, is_trusted } = BagAttributes::read(bag)?;
         match kind.as_str() {
             KEY_BAG => {
                 let key = PrivatePkcs8KeyDer::from(value.content.to_vec()).into();
@@ -122,6 +132,7 @@ fn read_bags(bytes: &[u8], passwords: Passwords<'_>, contents: &mut Contents, de
                 let der = certificate.expect(0xa0)?.inside().octets()?.into_owned();
                 contents.certificates.push(CertificateEntry { der, is_trusted });
             }
+            // The limit keeps a damaged store from overflowing the stack.
             NESTED_BAG if depth < DEPTH_MAX => read_bags(value.content, passwords, contents, depth + 1)?,
             _ => {}
         }
@@ -130,10 +141,11 @@ fn read_bags(bytes: &[u8], passwords: Passwords<'_>, contents: &mut Contents, de
 }
 
 /// Decrypts a private key in the form `EncryptedPrivateKeyInfo`, which PKCS#12 stores and encrypted PEM keys have.
-pub(crate) fn decrypt_key(info: &[u8], passwords: Passwords<'_>) -> Result<Vec<u8>, StoreError> {
+pub(crate) fn decrypt_key(info: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut info = Reader::new(info).sequence()?;
     let algorithm = info.expect(der::SEQUENCE)?;
     let data = info.octets()?;
+    // As in Kafka, the password of the store stands in for a missing `ssl.key.password`.
     let password = passwords.key.or(passwords.store).ok_or(StoreError::NoPassword)?;
     let key = password_encryption::decrypt(algorithm, password.reveal(), &data)?;
     // The padding of one wrong password in 256 looks right.
@@ -143,14 +155,14 @@ pub(crate) fn decrypt_key(info: &[u8], passwords: Passwords<'_>) -> Result<Vec<u
 
 /// The attributes of a key or certificate in a PKCS#12 store that are used: its name, and whether it is trusted.
 #[derive(Default)]
-struct Attributes {
+struct BagAttributes {
     alias: String,
     is_trusted: bool,
 }
 
-impl Attributes {
-    fn read(mut bag: Reader<'_>) -> Result<Attributes, StoreError> {
-        let mut found = Attributes::default();
+impl BagAttributes {
+    fn read(mut bag: Reader<'_>) -> Result<BagAttributes, StoreError> {
+        let mut found = BagAttributes::default();
         let Some(attributes) = bag.optional(der::SET)? else { return Ok(found) };
         let mut attributes = attributes.inside();
         while !attributes.is_empty() {

@@ -10,22 +10,21 @@ use rustls::CertificateError;
 use rustls::pki_types::CertificateDer;
 
 use crate::certificate::signature::{self, SignatureAlgorithms};
-use crate::certificate::{Certificate, Purpose};
+use crate::certificate::{Certificate, PeerRole};
 
 /// The largest number of intermediate certificates that are read. It limits the signatures that a peer has checked.
 const INTERMEDIATES_MAX: usize = 8;
 
 /// The facts against which a chain is verified.
-pub(crate) struct ChainRules<'a> {
+pub(crate) struct LegacyChainVerifier<'a> {
     /// The trusted authorities.
     pub(crate) anchors: &'a [Certificate],
     pub(crate) algorithms: SignatureAlgorithms,
-    pub(crate) purpose: Purpose,
-    /// The present time in milliseconds since 1970.
+    pub(crate) purpose: PeerRole,
     pub(crate) now_ms: i64,
 }
 
-impl ChainRules<'_> {
+impl LegacyChainVerifier<'_> {
     /// Checks that a trusted authority has signed the certificate `peer`, directly or through `intermediates`.
     pub(crate) fn verify(
         &self,

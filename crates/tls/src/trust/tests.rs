@@ -9,16 +9,16 @@ use rustls::pki_types::UnixTime;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, Error};
 
-use super::Trust;
-use crate::certificate::Purpose;
+use super::Truststore;
+use crate::certificate::PeerRole;
 use crate::client_config::client;
-use crate::keystore::{Identity, Store};
+use crate::keystore::{KeyWithChain, Keystore};
 use crate::listener::in_memory_handshake::handshake;
 use crate::server_config::Server;
 use crate::settings::config_warning::Warning;
 use crate::settings::{ClientAuth, Settings};
-use crate::store_formats::entries::Passwords;
-use crate::test_keystores::{Workshop, now_ms};
+use crate::store_formats::entries::StorePasswords;
+use crate::test_keystores::{TestKeystores, now_ms};
 
 /// A function of the shell that makes NAME.crt, and NAME.pem with the key and the chain. Its arguments are the name,
 /// the issuer, the extensions, and the subject if that is not `CN=NAME`.
@@ -58,26 +58,26 @@ open(sys.argv[1], "w").write(ssl.DER_cert_to_PEM_cert(wrap(0x30, body + algorith
     make other ca $LEAF
 "#;
 
-fn workshop(lines: &str) -> Option<Workshop> {
-    let workshop = Workshop::open()?;
-    workshop.run(&[MAKE, lines].concat());
-    Some(workshop)
+fn stores(lines: &str) -> Option<TestKeystores> {
+    let stores = TestKeystores::open()?;
+    stores.run(&[MAKE, lines].concat());
+    Some(stores)
 }
 
-fn identity(workshop: &Workshop, name: &str) -> Identity {
-    let store = Store::read_keystore(&workshop.read(&format!("{name}.pem")), Passwords::default());
+fn identity(stores: &TestKeystores, name: &str) -> KeyWithChain {
+    let store = Keystore::read_keystore(&stores.read(&format!("{name}.pem")), StorePasswords::default());
     store.unwrap().identities.remove(0)
 }
 
 /// Presents `key` as a client and as a server, by both versions of TLS, to a peer that trusts the certificate
 /// `trusted`. Returns the errors of the four handshakes.
-fn refusals(workshop: &Workshop, key: &Arc<CertifiedKey>, trusted: &str) -> Vec<Option<Error>> {
+fn refusals(stores: &TestKeystores, key: &Arc<CertifiedKey>, trusted: &str) -> Vec<Option<Error>> {
     let settings = |trusted: &str, version: &str| Settings {
-        truststore_location: Some(workshop.path(&format!("{trusted}.crt"))),
+        truststore_location: Some(stores.path(&format!("{trusted}.crt"))),
         enabled_protocols: vec![version.to_owned()],
         endpoint_identification_algorithm: String::new(),
         client_auth: ClientAuth::Required,
-        ..workshop.settings("other.pem", "")
+        ..stores.settings("other.pem", "")
     };
     let server_of = |settings: &Settings| (*Server::new(settings, &Disk::real(), now_ms()).unwrap().0.config).clone();
     let client_of = |settings: &Settings| (*client(settings, &Disk::real()).unwrap().0).clone();
@@ -96,9 +96,9 @@ fn refusals(workshop: &Workshop, key: &Arc<CertifiedKey>, trusted: &str) -> Vec<
 
 /// Asserts for each row whether the first certificate is admitted by a truststore with the second one.
 #[track_caller]
-fn assert_admitted(workshop: &Workshop, rows: &[(&str, &str, bool)]) {
+fn assert_admitted(stores: &TestKeystores, rows: &[(&str, &str, bool)]) {
     for &(name, trusted, is_admitted) in rows {
-        let refusals = refusals(workshop, &identity(workshop, name).certified_key(), trusted);
+        let refusals = refusals(stores, &identity(stores, name).certified_key(), trusted);
         assert!(refusals.iter().all(|refusal| refusal.is_none() == is_admitted), "{name} by {trusted}: {refusals:?}");
     }
 }
@@ -118,19 +118,19 @@ fn only_authorities_in_the_truststore_sign_others() {
         make old-by-alice alice ""
         make marked-by-alice alice $CA
     "#;
-    let Some(workshop) = workshop(lines) else { return };
+    let Some(stores) = stores(lines) else { return };
     for name in ["alice", "bob", "bare", "idle", "old", "twin"] {
-        assert_admitted(&workshop, &[(name, name, true), (&format!("by-{name}"), name, false)]);
+        assert_admitted(&stores, &[(name, name, true), (&format!("by-{name}"), name, false)]);
     }
     let rows = [("old-by-alice", "alice", false), ("marked-by-alice", "alice", false), ("other", "bob", false)];
-    assert_admitted(&workshop, &rows);
-    assert!(!identity(&workshop, "odd").certificate().may_sign_certificates());
-    let refused = refusals(&workshop, &identity(&workshop, "by-alice").certified_key(), "alice").remove(0).unwrap();
+    assert_admitted(&stores, &rows);
+    assert!(!identity(&stores, "odd").certificate().may_sign_certificates());
+    let refused = refusals(&stores, &identity(&stores, "by-alice").certified_key(), "alice").remove(0).unwrap();
     assert!(format!("{refused:?}").contains("IssuerIsNoAuthority"), "{refused:?}");
 
-    assert_admitted(&workshop, &[("by-root", "root", true)]);
+    assert_admitted(&stores, &[("by-root", "root", true)]);
     let mut warnings = Vec::new();
-    Trust::new(identity(&workshop, "root").chain, &mut warnings);
+    Truststore::new(identity(&stores, "root").chain, &mut warnings);
     assert!(matches!(&warnings[..], [Warning::OldRoot(_)]), "{warnings:?}");
 }
 
@@ -154,30 +154,30 @@ fn certificates_that_java_takes_need_a_valid_chain() {
         make by-policy policy ""
         make nameless ca subjectAltName=critical,DNS:a /
     "#;
-    let Some(workshop) = workshop(lines) else { return };
-    assert_eq!(identity(&workshop, "old").certificate().version, 1);
-    assert_admitted(&workshop, &["old", "marked", "by-middle", "nameless"].map(|name| (name, "ca", true)));
+    let Some(stores) = stores(lines) else { return };
+    assert_eq!(identity(&stores, "old").certificate().version, 1);
+    assert_admitted(&stores, &["old", "marked", "by-middle", "nameless"].map(|name| (name, "ca", true)));
     let refused = ["by-false-ca", "by-deep", "by-limited", "by-mail", "by-strange", "by-old", "by-other", "new-by-old"];
     assert_admitted(
-        &workshop,
+        &stores,
         &[("new-by-idle", "ca", false), ("new-by-padded", "padded", true), ("by-policy", "ca", true)],
     );
-    assert_admitted(&workshop, &refused.map(|name| (name, "ca", false)));
+    assert_admitted(&stores, &refused.map(|name| (name, "ca", false)));
 }
 
 #[test]
 fn old_and_pinned_certificates_need_their_key_and_their_time() {
-    let Some(workshop) = workshop(r#"make old ca ""; make bob ca $LEAF"#) else { return };
+    let Some(stores) = stores(r#"make old ca ""; make bob ca $LEAF"#) else { return };
     for (name, trusted) in [("old", "ca"), ("old", "old"), ("bob", "bob")] {
-        let copied = Identity { key: identity(&workshop, "other").key, ..identity(&workshop, name) };
+        let copied = KeyWithChain { key: identity(&stores, "other").key, ..identity(&stores, name) };
         let bad_signature = Some(Error::from(CertificateError::BadSignature));
-        assert_eq!(refusals(&workshop, &copied.certified_key(), trusted), vec![bad_signature; 4], "{name}");
+        assert_eq!(refusals(&stores, &copied.certified_key(), trusted), vec![bad_signature; 4], "{name}");
 
-        let trust = Trust::new(vec![identity(&workshop, trusted).certificate().clone()], &mut Vec::new());
+        let trust = Truststore::new(vec![identity(&stores, trusted).certificate().clone()], &mut Vec::new());
         let peer = copied.certificate();
         let refusal = |time_ms: i64| {
             let time = UnixTime::since_unix_epoch(Duration::from_millis(time_ms.unsigned_abs()));
-            trust.verify(&peer.der, &[], Purpose::Client, time, |_| panic!("not a usual chain")).err()
+            trust.verify(&peer.der, &[], PeerRole::Client, time, |_| panic!("not a usual chain")).err()
         };
         assert_eq!(refusal(peer.not_before_ms - 1000), Some(CertificateError::NotValidYet.into()));
         assert_eq!(refusal(peer.not_after_ms), None);

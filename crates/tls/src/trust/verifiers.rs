@@ -1,4 +1,4 @@
-//! The verifiers through which `rustls` asks a [`Trust`] about servers and clients.
+//! The verifiers through which `rustls` asks a [`Truststore`] about servers and clients.
 //!
 //! A client may leave out the check of the host name (`ssl.endpoint.identification.algorithm=`).
 
@@ -13,14 +13,14 @@ use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
 use crate::certificate::signature;
-use crate::certificate::{Certificate, Purpose};
+use crate::certificate::{Certificate, PeerRole};
 use crate::settings::config_error::ConfigError;
-use crate::trust::{PeerError, Trust};
+use crate::trust::{PeerCertificateError, Truststore};
 
 /// The verifier with which a client checks the certificate of a server.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
-    pub(crate) trust: Trust,
+    pub(crate) trust: Truststore,
     pub(crate) algorithms: WebPkiSupportedAlgorithms,
     /// `true` if the certificate must have the host name to which the client connects.
     pub(crate) is_host_checked: bool,
@@ -29,7 +29,7 @@ pub(crate) struct ServerVerifier {
 /// The verifier with which a listener checks the certificates of its clients.
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
-    trust: Trust,
+    trust: Truststore,
     algorithms: WebPkiSupportedAlgorithms,
     /// The verifier of usual chains; `None` if the truststore has no authority.
     usual: Option<Arc<dyn ClientCertVerifier>>,
@@ -47,7 +47,7 @@ impl ServerCertVerifier for ServerVerifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let peer = self.trust.verify(der, intermediates, Purpose::Server, now, |intermediates| {
+        let peer = self.trust.verify(der, intermediates, PeerRole::Server, now, |intermediates| {
             let (parsed, roots) = (ParsedCertificate::try_from(der)?, self.trust.roots());
             verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, self.algorithms.all)
         })?;
@@ -83,10 +83,11 @@ impl ServerCertVerifier for ServerVerifier {
 impl ClientVerifier {
     /// Creates the verifier. With `is_required`, clients without a certificate are refused.
     pub(crate) fn new(
-        trust: Trust,
+        trust: Truststore,
         provider: &Arc<CryptoProvider>,
         is_required: bool,
     ) -> Result<ClientVerifier, ConfigError> {
+        // `rustls` refuses to build a verifier without an authority, but a truststore may have only clients.
         let usual = (!trust.roots().is_empty())
             .then(|| WebPkiClientVerifier::builder_with_provider(trust.roots().clone(), provider.clone()).build());
         let usual = usual.transpose().map_err(|error| ConfigError::Refused(error.to_string()))?;
@@ -110,7 +111,7 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.trust.verify(der, intermediates, Purpose::Client, now, |intermediates| {
+        self.trust.verify(der, intermediates, PeerRole::Client, now, |intermediates| {
             let usual = self.usual.as_ref().ok_or(CertificateError::UnknownIssuer)?;
             usual.verify_client_cert(der, intermediates, now).map(drop)
         })?;
@@ -143,10 +144,10 @@ impl ClientCertVerifier for ClientVerifier {
 /// Checks that the certificate of a server is for `host`.
 fn check_host(server: Certificate, host: &ServerName<'_>) -> Result<(), Error> {
     if server.version < 3 {
-        return Err(PeerError::OldVersion(server.subject).into());
+        return Err(PeerCertificateError::OldVersion(server.subject).into());
     }
     if server.names.is_empty() {
-        return Err(PeerError::NoNames(server.subject).into());
+        return Err(PeerCertificateError::NoNames(server.subject).into());
     }
     verify_server_name(&ParsedCertificate::try_from(&server.der)?, host)
 }
@@ -161,6 +162,7 @@ fn verify_tls12_signature(
     let Some(old) = of_old_version(der) else {
         return crypto::verify_tls12_signature(message, der, signed, algorithms);
     };
+    // In TLS 1.2 a scheme does not fix the curve, so each of its algorithms is tried.
     let schemes = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
     let mut possible = schemes.flat_map(|(_, algorithms)| algorithms.iter());
     match possible.any(|algorithm| signature::is_valid(&old, *algorithm, message, signed.signature())) {

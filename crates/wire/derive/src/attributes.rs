@@ -8,7 +8,7 @@ use syn::{
 
 /// The schema of a Kafka message or of a part of one, read from the Rust struct to which the derive macro is applied: its name,
 /// generics, API and fields.
-pub struct Struct<'i> {
+pub struct MessageSchema<'i> {
     pub name: &'i Ident,
     pub generics: &'i Generics,
     pub api: Option<Api>,
@@ -42,7 +42,7 @@ pub struct VersionRange {
     pub max: Option<LitInt>,
 }
 
-impl<'i> Struct<'i> {
+impl<'i> MessageSchema<'i> {
     pub fn of(input: &'i DeriveInput) -> Result<Self> {
         let Data::Struct(data) = &input.data else {
             return Err(Error::new(input.span(), "a message is a struct"));
@@ -52,7 +52,7 @@ impl<'i> Struct<'i> {
             Fields::Unit => Vec::new(),
             Fields::Unnamed(_) => return Err(Error::new(input.span(), "the fields of a message have names")),
         };
-        Ok(Struct { name: &input.ident, generics: &input.generics, api: Api::of(input)?, fields })
+        Ok(MessageSchema { name: &input.ident, generics: &input.generics, api: Api::of(input)?, fields })
     }
 
     pub fn plain(&self) -> impl Iterator<Item = &Field<'i>> {

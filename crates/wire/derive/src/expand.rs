@@ -4,9 +4,9 @@ use proc_macro2::{Span, TokenStream};
 use quote::quote;
 use syn::{Lifetime, LitInt};
 
-use crate::attributes::{Api, Field, Struct, VersionRange};
+use crate::attributes::{Api, Field, MessageSchema, VersionRange};
 
-pub fn expand(declared: &Struct<'_>) -> TokenStream {
+pub fn expand(declared: &MessageSchema<'_>) -> TokenStream {
     let name = declared.name;
     let (_, ty, bounds) = declared.generics.split_for_impl();
     let lifetime = match declared.generics.lifetimes().next() {
@@ -37,7 +37,7 @@ pub fn expand(declared: &Struct<'_>) -> TokenStream {
     }
 }
 
-fn implement_api(declared: &Struct<'_>, api: &Api) -> TokenStream {
+fn implement_api(declared: &MessageSchema<'_>, api: &Api) -> TokenStream {
     let (name, marker, key) = (declared.name, &api.marker, &api.key);
     let (generics, ty, bounds) = declared.generics.split_for_impl();
     let (min, max) = (&api.versions.min, &api.versions.max);
@@ -56,7 +56,7 @@ fn implement_api(declared: &Struct<'_>, api: &Api) -> TokenStream {
     }
 }
 
-fn default(declared: &Struct<'_>) -> TokenStream {
+fn default(declared: &MessageSchema<'_>) -> TokenStream {
     let fields = declared.fields.iter().map(|field| {
         let (name, value) = (field.name, field_default(field));
         quote!(#name: #value)
@@ -71,7 +71,7 @@ fn field_default(field: &Field<'_>) -> TokenStream {
     }
 }
 
-fn decode(declared: &Struct<'_>) -> TokenStream {
+fn decode(declared: &MessageSchema<'_>) -> TokenStream {
     let begin = begin(declared, "r").map(|begin| quote!(#begin?;));
     let fields = declared.fields.iter().map(|field| {
         let (name, value) = (field.name, decode_field(declared, field));
@@ -103,7 +103,7 @@ fn decode(declared: &Struct<'_>) -> TokenStream {
 
 /// Returns the generated expression for the initial value of a field while its message is decoded: the decoded value, or the
 /// default if the field is tagged or missing in this version.
-fn decode_field(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
+fn decode_field(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream {
     let default = field_default(field);
     if field.tag.is_some() {
         return default;
@@ -117,7 +117,7 @@ fn decode_field(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
 
 /// Returns the generated match arms that decode a tagged field (KIP-482). Like Kafka, the decoder rejects a tag that only exists
 /// in other versions of the struct.
-fn decode_tagged(declared: &Struct<'_>, tag: &LitInt, field: &Field<'_>) -> TokenStream {
+fn decode_tagged(declared: &MessageSchema<'_>, tag: &LitInt, field: &Field<'_>) -> TokenStream {
     let (name, full_name, read) = (field.name, full_name(declared, field), read(declared, field));
     let other_versions = condition(&field.versions).map(|condition| {
         quote! {
@@ -133,7 +133,7 @@ fn decode_tagged(declared: &Struct<'_>, tag: &LitInt, field: &Field<'_>) -> Toke
     }
 }
 
-fn read(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
+fn read(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream {
     let name = full_name(declared, field);
     match field.nullable.as_ref().and_then(condition) {
         Some(nullable) => quote!(r.nullable_field(#name, version, #nullable)),
@@ -141,7 +141,7 @@ fn read(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
     }
 }
 
-fn encode(declared: &Struct<'_>) -> TokenStream {
+fn encode(declared: &MessageSchema<'_>) -> TokenStream {
     let begin = begin(declared, "w").map(|begin| quote!(#begin;));
     let fields = declared.plain().map(|field| {
         let write = write(declared, field);
@@ -161,7 +161,7 @@ fn encode(declared: &Struct<'_>) -> TokenStream {
 /// The field by which all responses tell a client that it has used up a quota.
 const THROTTLE_TIME: &str = "throttle_time_ms";
 
-fn write(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
+fn write(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream {
     let name = field.name;
     if name == THROTTLE_TIME {
         return quote! {
@@ -180,7 +180,7 @@ fn write(declared: &Struct<'_>, field: &Field<'_>) -> TokenStream {
 
 /// Returns the generated code that writes the number of tagged fields, and those that the version has and whose value is not the
 /// default.
-fn encode_tags(declared: &Struct<'_>) -> TokenStream {
+fn encode_tags(declared: &MessageSchema<'_>) -> TokenStream {
     let tagged = declared.tagged();
     let present = tagged.iter().map(|(_, field)| {
         let (name, ty, default) = (field.name, field.ty, field_default(field));
@@ -212,7 +212,7 @@ fn encode_tags(declared: &Struct<'_>) -> TokenStream {
 
 /// Returns the generated code that starts to decode (`direction` is `r`) or encode (`w`) a request or response: it checks the
 /// version and sets the encoding. Returns `None` for a nested struct.
-fn begin(declared: &Struct<'_>, direction: &str) -> Option<TokenStream> {
+fn begin(declared: &MessageSchema<'_>, direction: &str) -> Option<TokenStream> {
     let direction = syn::Ident::new(direction, Span::call_site());
     let api = quote!(<Self as ::wire::Api>);
     declared.api.as_ref().map(|_| quote!(#direction.begin(version, #api::VERSIONS, #api::FLEXIBLE)))
@@ -229,6 +229,6 @@ fn condition(versions: &VersionRange) -> Option<TokenStream> {
     }
 }
 
-fn full_name(declared: &Struct<'_>, field: &Field<'_>) -> String {
+fn full_name(declared: &MessageSchema<'_>, field: &Field<'_>) -> String {
     format!("{}.{}", declared.name, field.name)
 }

@@ -23,7 +23,7 @@ use proc_macro::TokenStream;
 #[proc_macro_derive(Message, attributes(kafka))]
 pub fn derive_message(input: TokenStream) -> TokenStream {
     let input = syn::parse_macro_input!(input as syn::DeriveInput);
-    match attributes::Struct::of(&input) {
+    match attributes::MessageSchema::of(&input) {
         Ok(declared) => expand::expand(&declared).into(),
         Err(error) => error.into_compile_error().into(),
     }

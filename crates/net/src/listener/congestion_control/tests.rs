@@ -29,7 +29,7 @@ fn a_connection_within_the_machine_is_not_paced() {
     let listener = listener();
     set_tcp_congestion(&listener, UNPACED).unwrap();
     let (server, _client, peer) = accepted(&listener);
-    Congestion::RenoWithinMachine { system_default: "unknown".to_owned() }.apply(&server, peer).unwrap();
+    CongestionControl::RenoWithinMachine { system_default: "unknown".to_owned() }.apply(&server, peer).unwrap();
     assert_eq!(tcp_congestion(&server).unwrap(), UNPACED);
 }
 
@@ -39,7 +39,7 @@ fn a_connection_from_another_machine_gets_the_default_of_the_system() {
     set_tcp_congestion(&listener, UNPACED).unwrap();
     let (server, _client, _) = accepted(&listener);
     assert_eq!(tcp_congestion(&server).unwrap(), UNPACED);
-    Congestion::RenoWithinMachine { system_default: system.to_owned() }.apply(&server, ELSEWHERE).unwrap();
+    CongestionControl::RenoWithinMachine { system_default: system.to_owned() }.apply(&server, ELSEWHERE).unwrap();
     assert_eq!(tcp_congestion(&server).unwrap(), system);
 }
 
@@ -48,7 +48,7 @@ fn the_default_stays_unless_it_is_paced_and_can_be_restored() {
     for system in ["cubic", "bbr of no system"] {
         let listener = listener();
         let before = tcp_congestion(&listener).unwrap();
-        assert_eq!(Congestion::with_default(&listener, system.to_owned()), Congestion::SystemDefault);
+        assert_eq!(CongestionControl::with_default(&listener, system.to_owned()), CongestionControl::SystemDefault);
         assert_eq!(tcp_congestion(&listener).unwrap(), before);
     }
 }

@@ -4,17 +4,17 @@ use std::sync::Arc;
 use std::task::Waker;
 
 use super::*;
-use crate::memory::budget::Budget;
+use crate::memory::budget::MemoryBudget;
 
 const BUDGET_BYTES: u64 = 10 << 20;
 
-fn buffer() -> (ReceiveBuffer, Arc<Budget>) {
-    let budget = Arc::new(Budget::new(BUDGET_BYTES));
-    (ReceiveBuffer::new(Rc::new(Buffers::new(Arc::clone(&budget))), 100 << 20), budget)
+fn buffer() -> (ReceiveBuffer, Arc<MemoryBudget>) {
+    let budget = Arc::new(MemoryBudget::new(BUDGET_BYTES));
+    (ReceiveBuffer::new(Rc::new(BufferPool::new(Arc::clone(&budget))), 100 << 20), budget)
 }
 
 /// Returns the number of bytes charged to the memory budget for request frames.
-fn charged(budget: &Budget) -> usize {
+fn charged(budget: &MemoryBudget) -> usize {
     let frames = [MemoryUse::SmallFrames, MemoryUse::LargeFrames];
     let free: i64 = frames.map(|purpose| budget.share(purpose).free()).iter().sum();
     usize::try_from(BUDGET_BYTES as i64 - free).unwrap()

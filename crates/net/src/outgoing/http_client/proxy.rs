@@ -4,12 +4,15 @@ use ureq::{Proxy, ProxyProtocol};
 
 use super::url::Url;
 
+/// The error for a setting that names no HTTP proxy. It has only the name of the setting, because the value may have a
+/// password.
+#[derive(Debug, thiserror::Error)]
+#[error("{0} names no HTTP proxy: expected http://HOST:PORT")]
+pub(super) struct InvalidProxy(&'static str);
+
 /// Returns the proxy for `url`; `None` for a direct connection. `variable` returns the value of an environment
 /// variable. Servers on this machine, the only ones that may be unencrypted, are always reached directly.
-///
-/// # Errors
-/// The setting names no HTTP proxy. The text leaves the value out, because it may have a password.
-pub(super) fn choose(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<Option<Proxy>, String> {
+pub(super) fn choose(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<Option<Proxy>, InvalidProxy> {
     let first = |names: &[&'static str]| {
         names.iter().find_map(|name| Some((*name, variable(name).filter(|value| !value.trim().is_empty())?)))
     };
@@ -36,7 +39,7 @@ pub(super) fn choose(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Re
         Ok(proxy) if matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https) => Ok(Some(proxy)),
         // This variable often names a SOCKS proxy for other programs, and Kafka ignores it.
         Ok(_) if source.eq_ignore_ascii_case("all_proxy") => Ok(None),
-        _ => Err(format!("{source} names no HTTP proxy: expected http://HOST:PORT")),
+        _ => Err(InvalidProxy(source)),
     }
 }
 
@@ -53,7 +56,7 @@ fn is_match(pattern: &str, host: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn chosen(url: &str, variables: &[(&str, &str)]) -> Result<Option<String>, String> {
+    fn chosen(url: &str, variables: &[(&str, &str)]) -> Result<Option<String>, InvalidProxy> {
         let variable =
             |name: &str| variables.iter().find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned());
         Ok(choose(&url.parse().unwrap(), variable)?.map(|proxy| format!("{}:{}", proxy.host(), proxy.port())))
@@ -77,7 +80,8 @@ mod tests {
         ] {
             assert_eq!(chosen(url, variables).unwrap().as_deref(), expected, "{url} {variables:?}");
         }
-        let refused = chosen("https://id.example/", &[("HTTPS_PROXY", "socks5://user:secret@p")]).unwrap_err();
+        let refused =
+            chosen("https://id.example/", &[("HTTPS_PROXY", "socks5://user:secret@p")]).unwrap_err().to_string();
         assert!(refused.starts_with("HTTPS_PROXY") && !refused.contains("secret"), "{refused}");
     }
 }

@@ -15,6 +15,15 @@ pub struct Url {
     path: String,
 }
 
+/// The reason why a redirect is not followed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RedirectError {
+    #[error("the server redirects to a malformed URL")]
+    Malformed,
+    #[error("the server redirects to {0}, which is not encrypted")]
+    Unencrypted(Url),
+}
+
 impl Url {
     /// Returns whether the document is fetched over an encrypted connection.
     pub fn is_encrypted(&self) -> bool {
@@ -27,7 +36,6 @@ impl Url {
         self.is_encrypted || self.is_local()
     }
 
-    /// Returns whether the server is on this machine.
     pub(super) fn is_local(&self) -> bool {
         self.host() == "localhost" || self.host().parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
     }
@@ -40,7 +48,7 @@ impl Url {
     ///
     /// # Errors
     /// The URL is malformed, or less protected than this one.
-    pub(super) fn redirected(&self, location: &str) -> Result<Url, String> {
+    pub(super) fn redirected(&self, location: &str) -> Result<Url, RedirectError> {
         let (scheme, address) = (if self.is_encrypted { "https" } else { "http" }, &self.address);
         let path = self.path.split('?').next().unwrap_or_default();
         let has_scheme = location.split(['/', '?', '#']).next().is_some_and(|first| first.contains(':'));
@@ -51,11 +59,11 @@ impl Url {
             [b'?', ..] => format!("{scheme}://{address}{path}{location}"),
             _ => format!("{scheme}://{address}{}/{location}", path.rsplit_once('/').unwrap_or_default().0),
         };
-        let mut next: Url = whole.parse().map_err(|_| "the server redirects to a malformed URL")?;
+        let mut next: Url = whole.parse().map_err(|_| RedirectError::Malformed)?;
         next.path = without_dot_segments(&next.path);
         match next.is_encrypted || (!self.is_encrypted && next.is_local()) {
             true => Ok(next),
-            false => Err(format!("the server redirects to {next}, which is not encrypted")),
+            false => Err(RedirectError::Unencrypted(next)),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Distinguished names of certificates are written exactly as Java writes them.
 
 use crate::certificate::Certificate;
-use crate::store_formats::entries::Passwords;
+use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::pem;
-use crate::test_keystores::Workshop;
+use crate::test_keystores::TestKeystores;
 
 const SUBJECTS: &[&str] = &[
     "/C=DE/ST=Test Province/L=Test Town/O=Example, Inc./OU=a\\+b/CN=broker.example",
@@ -31,7 +31,7 @@ class Names {
 
 #[test]
 fn names_are_written_as_in_java() {
-    let Some(workshop) = Workshop::open() else { return };
+    let Some(stores) = TestKeystores::open() else { return };
     let mut lines =
         format!("cat > Names.java <<'END'\n{JAVA}\nEND\nopenssl ecparam -name prime256v1 -genkey -out key\n");
     let mut names = Vec::new();
@@ -46,12 +46,12 @@ fn names_are_written_as_in_java() {
             names.push(name);
         }
     }
-    let java = workshop.run(&(lines + "java Names.java " + &names.join(" ")));
-    let ours: Vec<String> = names.iter().map(|name| subject(&workshop.read(name))).collect();
+    let java = stores.run(&(lines + "java Names.java " + &names.join(" ")));
+    let ours: Vec<String> = names.iter().map(|name| subject(&stores.read(name))).collect();
     assert_eq!(ours, java.lines().collect::<Vec<_>>());
 }
 
 fn subject(text: &[u8]) -> String {
-    let contents = pem::read(text, Passwords::default()).expect("PEM");
+    let contents = pem::read(text, StorePasswords::default()).expect("PEM");
     Certificate::parse(&contents.certificates[0].der).expect("a certificate").subject.replace('\0', "NUL")
 }

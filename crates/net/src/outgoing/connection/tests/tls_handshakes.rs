@@ -22,18 +22,18 @@ fn large_metadata() -> Vec<u8> {
 }
 
 /// A private authority that signed the certificate of a test server.
-struct Signed {
+struct TestCertificates {
     dir: TempDir,
     authority: Authority,
 }
 
-impl Signed {
+impl TestCertificates {
     /// Makes an authority and a certificate for a server called `name`, both as of `made_ms`, in milliseconds since 1970.
-    fn for_name(name: &str, made_ms: i64) -> Signed {
+    fn for_name(name: &str, made_ms: i64) -> TestCertificates {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::open(&Disk::real(), dir.path(), made_ms).unwrap();
         authority.renew_server(&[name.to_owned()], made_ms).unwrap();
-        Signed { dir, authority }
+        TestCertificates { dir, authority }
     }
 
     /// Returns the TLS settings of a client that trusts the authority. If `name` is given, the client also presents a certificate
@@ -86,43 +86,43 @@ impl Signed {
 
 #[tokio::test]
 async fn requests_and_large_responses_pass_an_encrypted_connection() {
-    let signed = Signed::for_name("127.0.0.1", now_ms());
+    let signed = TestCertificates::for_name("127.0.0.1", now_ms());
     assert_eq!(signed.call(ClientAuth::None, Some(&signed.client(None))).await.unwrap(), 7);
     assert_eq!(signed.call(ClientAuth::Required, Some(&signed.client(Some("alice")))).await.unwrap(), 7);
 }
 
 #[tokio::test]
 async fn the_error_for_a_refused_certificate_names_the_cause() {
-    let signed = Signed::for_name("127.0.0.1", now_ms());
+    let signed = TestCertificates::for_name("127.0.0.1", now_ms());
     let trusting = signed.client(None);
     let missing = signed.refusal(ClientAuth::Required, Some(&trusting)).await;
     assert!(missing.contains("requires a client certificate"), "{missing}");
 
-    let foreign = Signed::for_name("127.0.0.1", now_ms());
+    let foreign = TestCertificates::for_name("127.0.0.1", now_ms());
     let unknown = signed.refusal(ClientAuth::None, Some(&foreign.client(None))).await;
     assert!(unknown.contains("is not trusted") && unknown.contains("--ca FILE"), "{unknown}");
     let stranger = foreign.client(Some("mallory"));
     assert!(signed.call(ClientAuth::None, Some(&stranger)).await.is_err());
 
-    let expired = Signed::for_name("127.0.0.1", now_ms() - 400 * DAY_MS);
+    let expired = TestCertificates::for_name("127.0.0.1", now_ms() - 400 * DAY_MS);
     let ended = expired.refusal(ClientAuth::None, Some(&expired.client(None))).await;
     assert!(ended.contains("has expired, 35 days ago"), "{ended}");
 
-    let other = Signed::for_name("broker.example", now_ms());
+    let other = TestCertificates::for_name("broker.example", now_ms());
     let misnamed = other.refusal(ClientAuth::None, Some(&other.client(None))).await;
     assert!(misnamed.contains("is for broker.example, not for 127.0.0.1"), "{misnamed}");
 }
 
 #[tokio::test]
 async fn the_error_for_a_plain_client_at_an_encrypted_port_recommends_tls() {
-    let signed = Signed::for_name("127.0.0.1", now_ms());
+    let signed = TestCertificates::for_name("127.0.0.1", now_ms());
     let plain = signed.refusal(ClientAuth::None, None).await;
     assert!(plain.contains("connect with TLS (`--tls`)"), "{plain}");
 }
 
 #[tokio::test]
 async fn the_error_for_an_encrypted_client_at_a_plain_port_recommends_none() {
-    let signed = Signed::for_name("127.0.0.1", now_ms());
+    let signed = TestCertificates::for_name("127.0.0.1", now_ms());
     let tls = signed.client(None);
     for response in [&b""[..], b"HTTP/1.1 400 Bad Request\r\n\r\n"] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
