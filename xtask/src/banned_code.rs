@@ -15,6 +15,7 @@ fn file_violations(file: &SourceFile) -> Vec<Violation> {
     let mut found = Vec::new();
     windows(&file.tokens, &mut |tokens| {
         if let Some((scope, what)) = verdict(tokens)
+            && !(scope == BanScope::InTests && file.path.starts_with(HARNESS))
             && scope.includes(file.is_test_line(line(&tokens[0])))
         {
             found.push(violation(line(&tokens[0]), what));
@@ -28,36 +29,41 @@ fn file_violations(file: &SourceFile) -> Vec<Violation> {
     found
 }
 
+/// Functions that wait for a fixed time.
+const WAITS: [&str; 2] = ["sleep", "park_timeout"];
+/// The folder of the test harness, which waits for all other tests.
+const HARNESS: &str = "tests/testkit/";
+
 /// Words that mark unfinished work. They are split so that this file does not contain them.
 const UNFINISHED: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 
 /// The places in which a piece of code is banned: everywhere, only in tests, or only outside of tests.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Scope {
+enum BanScope {
     Anywhere,
     InTests,
     OutsideTests,
 }
 
-impl Scope {
+impl BanScope {
     fn includes(self, is_test: bool) -> bool {
-        self == Scope::Anywhere || (self == Scope::InTests) == is_test
+        self == BanScope::Anywhere || (self == BanScope::InTests) == is_test
     }
 }
 
 /// Checks whether code begins with a banned piece, such as a call of `sleep` in a test. Returns where it is banned and the
 /// reason; `None` if it is allowed.
-fn verdict(tokens: &[TokenTree]) -> Option<(Scope, &'static str)> {
+fn verdict(tokens: &[TokenTree]) -> Option<(BanScope, &'static str)> {
     match tokens {
         [mark, TokenTree::Group(attribute), ..] if is_mark(mark, '#') && is_ignore(attribute) => {
-            Some((Scope::Anywhere, "a test is run or removed, not ignored"))
+            Some((BanScope::Anywhere, "a test is run or removed, not ignored"))
         }
-        [sleep, call, ..] if is_word(sleep, "sleep") && is_call(call) => {
-            Some((Scope::InTests, "a test waits for what it needs, not for a time"))
+        [sleep, call, ..] if WAITS.iter().any(|wait| is_word(sleep, wait)) && is_call(call) => {
+            Some((BanScope::InTests, "a test waits for what it needs, not for a time"))
         }
         [dot, unwrap, call] if is_mark(dot, '.') && is_word(unwrap, "unwrap") && is_call(call) => {
             let what = "`unwrap` in library code: return an error, or `expect` with the reason why there is none";
-            Some((Scope::OutsideTests, what))
+            Some((BanScope::OutsideTests, what))
         }
         _ => None,
     }
@@ -98,6 +104,13 @@ mod tests {
             found("a.rs", text),
             ["a.rs:2: a test is run or removed, not ignored", "a.rs:4: a test waits for what it needs, not for a time"]
         );
+    }
+
+    #[test]
+    fn only_the_harness_parks_for_a_time() {
+        let text = "fn a() { thread::park_timeout(b) }";
+        assert_eq!(found("tests/e2e/a.rs", text), ["tests/e2e/a.rs:1: a test waits for what it needs, not for a time"]);
+        assert_eq!(found("tests/testkit/src/a.rs", text), [""; 0]);
     }
 
     #[test]

@@ -7,12 +7,12 @@ use crate::imports::{Import, imports};
 use crate::{Violation, Workspace};
 
 /// The files or modules that each file or module imports, with the first such import.
-type Arrows<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a Import>>;
+type ImportGraph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a Import>>;
 
 /// Returns every file that lies on a circle of imports, with the shortest circle through it. Tests don't count.
 pub fn circles(workspace: &Workspace) -> Vec<Violation> {
     let imports = imports(workspace);
-    let mut arrows = Arrows::new();
+    let mut arrows = ImportGraph::new();
     for import in &imports {
         arrows.entry(&import.from).or_default().entry(&import.to).or_insert(import);
     }
@@ -29,7 +29,7 @@ pub fn circles(workspace: &Workspace) -> Vec<Violation> {
 /// A module counts with everything below it. Tests don't count.
 pub fn folder_circles(workspace: &Workspace) -> Vec<Violation> {
     let imports = imports(workspace);
-    let mut arrows = Arrows::new();
+    let mut arrows = ImportGraph::new();
     for import in &imports {
         if let Some((from, to)) = siblings(&import.from, &import.to) {
             arrows.entry(from).or_default().entry(to).or_insert(import);
@@ -61,7 +61,7 @@ fn module_path(file: &str) -> &str {
     endings.iter().find_map(|ending| file.strip_suffix(ending)).unwrap_or(file)
 }
 
-fn folder_violation<'a>(arrows: &Arrows<'a>, circle: &[&'a str]) -> Violation {
+fn folder_violation<'a>(arrows: &ImportGraph<'a>, circle: &[&'a str]) -> Violation {
     let name = |module: &'a str| module.rsplit_once('/').map_or(module, |(_, name)| name);
     let names: Vec<&str> = circle.iter().copied().map(name).collect();
     let mut what = format!("a circle between modules: {}", names.join(" -> "));
@@ -74,7 +74,7 @@ fn folder_violation<'a>(arrows: &Arrows<'a>, circle: &[&'a str]) -> Violation {
 }
 
 /// Returns the shortest circle through `start`, which is both its first and its last element; `None` if there is none.
-fn shortest_circle<'a>(arrows: &Arrows<'a>, start: &'a str) -> Option<Vec<&'a str>> {
+fn shortest_circle<'a>(arrows: &ImportGraph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     let mut seen = BTreeSet::new();
     let mut queue = VecDeque::from([vec![start]]);
     while let Some(path) = queue.pop_front() {

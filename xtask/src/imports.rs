@@ -21,44 +21,44 @@ pub(crate) struct Import {
 /// Returns the imports within each crate, without those of tests. A name that a module exports with `pub use` counts as an import
 /// of the file that defines the name.
 pub(crate) fn imports(workspace: &Workspace) -> Vec<Import> {
-    let mut crates: BTreeMap<&str, Vec<(Module, &SourceFile)>> = BTreeMap::new();
+    let mut crates: BTreeMap<&str, Vec<(ModulePath, &SourceFile)>> = BTreeMap::new();
     for file in workspace.files.iter().filter(|file| !file.is_test()) {
         if let Some((name, inside)) = file.path.split_once("/src/") {
             crates.entry(name).or_default().push((module_of(inside), file));
         }
     }
-    let mut found: Vec<Import> = crates.into_values().flat_map(|files| Crate::new(files).imports()).collect();
+    let mut found: Vec<Import> = crates.into_values().flat_map(|files| CrateModules::new(files).imports()).collect();
     found.sort();
     found.dedup_by(|a, b| (&a.from, &a.to) == (&b.from, &b.to));
     found
 }
 
 /// The path of a module from the root of its crate, as a list of names; empty for the root.
-type Module = Vec<String>;
+type ModulePath = Vec<String>;
 
-fn module_of(path: &str) -> Module {
+fn module_of(path: &str) -> ModulePath {
     let path = path.trim_end_matches(".rs").trim_end_matches("/mod");
     match path {
-        "lib" | "main" => Module::new(),
+        "lib" | "main" => ModulePath::new(),
         path => path.split('/').map(str::to_owned).collect(),
     }
 }
 
-struct Crate<'a> {
-    files: BTreeMap<Module, &'a SourceFile>,
-    paths: BTreeMap<Module, Paths>,
+struct CrateModules<'a> {
+    files: BTreeMap<ModulePath, &'a SourceFile>,
+    paths: BTreeMap<ModulePath, NamedPaths>,
 }
 
-impl<'a> Crate<'a> {
-    fn new(files: Vec<(Module, &'a SourceFile)>) -> Crate<'a> {
-        let files: BTreeMap<Module, &SourceFile> = files.into_iter().collect();
-        let read = |(module, file): (&Module, &&SourceFile)| {
-            let mut paths = Paths::default();
+impl<'a> CrateModules<'a> {
+    fn new(files: Vec<(ModulePath, &'a SourceFile)>) -> CrateModules<'a> {
+        let files: BTreeMap<ModulePath, &SourceFile> = files.into_iter().collect();
+        let read = |(module, file): (&ModulePath, &&SourceFile)| {
+            let mut paths = NamedPaths::default();
             paths.visit_file(&file.items);
             (module.clone(), paths)
         };
         let paths = files.iter().map(read).collect();
-        Crate { files, paths }
+        CrateModules { files, paths }
     }
 
     fn imports(&self) -> Vec<Import> {
@@ -75,10 +75,10 @@ impl<'a> Crate<'a> {
 
     /// Returns the module whose file defines the item that the code in `module` names by `path`; `None` for an item of another
     /// crate. `depth` counts the exports with `pub use` that the search has followed.
-    fn resolve(&self, module: &Module, path: &[String], depth: usize) -> Option<Module> {
+    fn resolve(&self, module: &ModulePath, path: &[String], depth: usize) -> Option<ModulePath> {
         let (first, rest) = path.split_first()?;
         let (mut at, rest) = match first.as_str() {
-            "crate" => (Module::new(), rest),
+            "crate" => (ModulePath::new(), rest),
             "self" => (module.clone(), rest),
             "super" => (module[..module.len().checked_sub(1)?].to_vec(), rest),
             child if self.files.contains_key(&joined(module, child)) => (module.clone(), path),
@@ -100,25 +100,25 @@ impl<'a> Crate<'a> {
 
     /// Returns the module whose file defines `name`, if `module` only exports `name` with `pub use`; `None` if it doesn't. `rest`
     /// is the part of the path after `name`. The search follows at most 8 such exports.
-    fn handed_on(&self, module: &Module, name: &str, rest: &[String], depth: usize) -> Option<Module> {
+    fn handed_on(&self, module: &ModulePath, name: &str, rest: &[String], depth: usize) -> Option<ModulePath> {
         let origin = self.paths[module].handed_on.get(name).filter(|_| depth < 8)?;
         self.resolve(module, &[origin.as_slice(), rest].concat(), depth + 1)
     }
 }
 
-fn joined(module: &Module, name: &str) -> Module {
+fn joined(module: &ModulePath, name: &str) -> ModulePath {
     module.iter().cloned().chain([name.to_owned()]).collect()
 }
 
 /// The paths of items that the code of a file names outside its tests, and those that the file exports with `pub use`.
 #[derive(Default)]
-struct Paths {
+struct NamedPaths {
     used: Vec<(usize, Vec<String>)>,
     /// The paths that the file exports with `pub use`, by the names under which it exports them.
     handed_on: BTreeMap<String, Vec<String>>,
 }
 
-impl<'ast> Visit<'ast> for Paths {
+impl<'ast> Visit<'ast> for NamedPaths {
     fn visit_item(&mut self, item: &'ast syn::Item) {
         if !is_for_tests(item) {
             visit::visit_item(self, item);
@@ -148,7 +148,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 }
 
-impl Paths {
+impl NamedPaths {
     /// Records the paths of items in `tokens`, the arguments of a macro. The parser does not analyse them, so this function
     /// recognizes paths by their colons.
     fn read_tokens(&mut self, tokens: &TokenStream) {

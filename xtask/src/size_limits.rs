@@ -14,7 +14,7 @@ pub fn sizes(workspace: &Workspace) -> Vec<Violation> {
 }
 
 fn file_violations(file: &SourceFile) -> Vec<Violation> {
-    let mut functions = Functions { path: &file.path, long: Vec::new() };
+    let mut functions = LongFunctionFinder { path: &file.path, long: Vec::new() };
     functions.visit_file(&file.items);
     let lines = file.text.lines().count();
     if lines > FILE_LINES_MAX {
@@ -24,12 +24,12 @@ fn file_violations(file: &SourceFile) -> Vec<Violation> {
     functions.long
 }
 
-struct Functions<'a> {
+struct LongFunctionFinder<'a> {
     path: &'a str,
     long: Vec<Violation>,
 }
 
-impl Functions<'_> {
+impl LongFunctionFinder<'_> {
     fn check(&mut self, signature: &syn::Signature, block: &syn::Block) {
         let line = signature.fn_token.span.start().line;
         let lines = block.brace_token.span.close().end().line - line + 1;
@@ -40,7 +40,7 @@ impl Functions<'_> {
     }
 }
 
-impl<'ast> Visit<'ast> for Functions<'_> {
+impl<'ast> Visit<'ast> for LongFunctionFinder<'_> {
     fn visit_item_fn(&mut self, item: &'ast syn::ItemFn) {
         self.check(&item.sig, &item.block);
         visit::visit_item_fn(self, item);

@@ -87,7 +87,9 @@ fn item_attributes(item: &syn::Item) -> &[syn::Attribute] {
 fn is_test_attribute(attribute: &syn::Attribute) -> bool {
     match &attribute.meta {
         syn::Meta::Path(path) => path.is_ident("test"),
-        syn::Meta::List(list) => list.path.is_ident("cfg") && list.tokens.to_string() == "test",
+        syn::Meta::List(list) => {
+            list.path.is_ident("test") || list.path.is_ident("cfg") && list.tokens.to_string() == "test"
+        }
         syn::Meta::NameValue(_) => false,
     }
 }
@@ -98,7 +100,7 @@ mod tests {
 
     #[test]
     fn test_lines_are_those_of_test_items() {
-        let text = "fn a() {}\n#[cfg(test)]\nmod tests {\n}\n#[test]\nfn b() {\n}\nfn c() {}\n";
+        let text = "fn a() {}\n#[cfg(test)]\nmod tests {\n}\n#[test(long)]\nfn b() {\n}\nfn c() {}\n";
         let file = SourceFile::parse("crates/x/src/lib.rs", text).unwrap();
         let lines: Vec<usize> = (1..=8).filter(|line| file.is_test_line(*line)).collect();
         assert_eq!(lines, [2, 3, 4, 5, 6, 7]);

@@ -26,7 +26,7 @@ use rcgen::{
 use rustls::pki_types::PrivateKeyDer;
 use time::OffsetDateTime;
 
-use crate::certificate::{Certificate, Name};
+use crate::certificate::{Certificate, SubjectAltName};
 use crate::secret::Secret;
 use crate::settings::Settings;
 use crate::store_formats::entries::StorePasswords;
@@ -277,7 +277,7 @@ impl ClientCertificate {
 
 /// Returns whether the certificate of a server is for exactly `names`, signed by `authority`, and doesn't end within 30 days.
 pub(crate) fn is_current(own: &Certificate, names: &[String], authority: &Certificate, now_ms: i64) -> bool {
-    let wanted: BTreeSet<Name> = names.iter().map(|name| to_name(name)).collect();
+    let wanted: BTreeSet<SubjectAltName> = names.iter().map(|name| to_name(name)).collect();
     own.names == wanted && own.issuer_der == authority.subject_der && own.days_left(now_ms) >= RENEW_DAYS
 }
 
@@ -344,8 +344,8 @@ fn date(time_ms: i64) -> OffsetDateTime {
     OffsetDateTime::from_unix_timestamp(time_ms / 1000).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
-fn to_name(name: &str) -> Name {
-    name.parse::<IpAddr>().map_or_else(|_| Name::Dns(name.to_owned()), Name::Ip)
+fn to_name(name: &str) -> SubjectAltName {
+    name.parse::<IpAddr>().map_or_else(|_| SubjectAltName::Dns(name.to_owned()), SubjectAltName::Ip)
 }
 
 pub(crate) fn to_pem(key: &KeyPair, certificate: &Certificate) -> Secret {

@@ -35,7 +35,7 @@ pub struct Certificate {
     /// The distinguished name of the authority that signed the certificate, as Java writes it.
     pub issuer: String,
     /// The hosts, addresses and other names for which the certificate is valid (subject alternative names).
-    pub names: BTreeSet<Name>,
+    pub names: BTreeSet<SubjectAltName>,
     /// The time from which the certificate is valid, in milliseconds since 1970.
     pub not_before_ms: i64,
     /// The time until which the certificate is valid, in milliseconds since 1970.
@@ -91,7 +91,7 @@ pub(crate) struct IssuerSignature {
 
 /// One name for which a certificate is valid.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Name {
+pub enum SubjectAltName {
     /// A host name for which the certificate is valid, possibly with a `*` as its first part.
     Dns(String),
     /// An IP address for which the certificate is valid.
@@ -113,7 +113,7 @@ impl Certificate {
         Ok(Certificate {
             subject: distinguished_name::to_java(Reader::new(subject).next()?)?,
             issuer: distinguished_name::to_java(Reader::new(issuer).next()?)?,
-            names: names.into_iter().flatten().map(Name::of).collect(),
+            names: names.into_iter().flatten().map(SubjectAltName::of).collect(),
             not_before_ms: parsed.validity().not_before.timestamp() * 1000,
             not_after_ms: parsed.validity().not_after.timestamp() * 1000,
             fingerprint: Fingerprint::of(der),
@@ -242,7 +242,7 @@ impl fmt::Display for Certificate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.subject)?;
         if !self.names.is_empty() {
-            let names: Vec<String> = self.names.iter().map(Name::to_string).collect();
+            let names: Vec<String> = self.names.iter().map(SubjectAltName::to_string).collect();
             write!(f, " for {}", names.join(", "))?;
         }
         write!(f, ", valid until {}, SHA-256 {}", self.end_date(), self.fingerprint)
@@ -255,33 +255,35 @@ impl fmt::Debug for Certificate {
     }
 }
 
-impl Name {
-    fn of(name: &GeneralName<'_>) -> Name {
+impl SubjectAltName {
+    fn of(name: &GeneralName<'_>) -> SubjectAltName {
         match name {
-            GeneralName::DNSName(host) => Name::Dns((*host).to_owned()),
+            GeneralName::DNSName(host) => SubjectAltName::Dns((*host).to_owned()),
             GeneralName::IPAddress(bytes) => {
                 let v4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
                 let address = v4.or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from));
-                address.map_or_else(|_| Name::Other(7, bytes.to_vec()), Name::Ip)
+                address.map_or_else(|_| SubjectAltName::Other(7, bytes.to_vec()), SubjectAltName::Ip)
             }
-            GeneralName::OtherName(kind, value) => Name::Other(0, [kind.as_bytes(), value].concat()),
-            GeneralName::RFC822Name(address) => Name::Other(1, address.as_bytes().to_vec()),
-            GeneralName::X400Address(address) => Name::Other(3, address.data.to_vec()),
-            GeneralName::DirectoryName(name) => Name::Other(4, name.as_raw().to_vec()),
-            GeneralName::EDIPartyName(party) => Name::Other(5, party.data.to_vec()),
-            GeneralName::URI(uri) => Name::Other(6, uri.as_bytes().to_vec()),
-            GeneralName::RegisteredID(id) => Name::Other(8, id.as_bytes().to_vec()),
-            GeneralName::Invalid(kind, bytes) => Name::Other(u8::try_from(kind.0).unwrap_or(u8::MAX), bytes.to_vec()),
+            GeneralName::OtherName(kind, value) => SubjectAltName::Other(0, [kind.as_bytes(), value].concat()),
+            GeneralName::RFC822Name(address) => SubjectAltName::Other(1, address.as_bytes().to_vec()),
+            GeneralName::X400Address(address) => SubjectAltName::Other(3, address.data.to_vec()),
+            GeneralName::DirectoryName(name) => SubjectAltName::Other(4, name.as_raw().to_vec()),
+            GeneralName::EDIPartyName(party) => SubjectAltName::Other(5, party.data.to_vec()),
+            GeneralName::URI(uri) => SubjectAltName::Other(6, uri.as_bytes().to_vec()),
+            GeneralName::RegisteredID(id) => SubjectAltName::Other(8, id.as_bytes().to_vec()),
+            GeneralName::Invalid(kind, bytes) => {
+                SubjectAltName::Other(u8::try_from(kind.0).unwrap_or(u8::MAX), bytes.to_vec())
+            }
         }
     }
 }
 
-impl fmt::Display for Name {
+impl fmt::Display for SubjectAltName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Name::Dns(name) => f.write_str(name),
-            Name::Ip(address) => address.fmt(f),
-            Name::Other(_, bytes) => f.write_str(&String::from_utf8_lossy(bytes)),
+            SubjectAltName::Dns(name) => f.write_str(name),
+            SubjectAltName::Ip(address) => address.fmt(f),
+            SubjectAltName::Other(_, bytes) => f.write_str(&String::from_utf8_lossy(bytes)),
         }
     }
 }

@@ -42,7 +42,8 @@ mod trust;
 
 pub use authority::node_certificate::{CertificateRequest, CheckedRequest, MemberCertificate, inviting_authority};
 pub use authority::{Authority, AuthorityError, ClientCertificate};
-pub use certificate::{Certificate, Fingerprint, Name};
+pub use certificate::SubjectAltName as Name;
+pub use certificate::{Certificate, Fingerprint, SubjectAltName};
 pub use client_config::client;
 pub use listener::in_memory_handshake::handshake;
 pub use listener::{Listener, ReplaceError};

@@ -44,7 +44,7 @@ pub enum PrincipalError {
     NoRule(String),
     /// The replacement of the rule that matches names a group that the pattern lacks.
     #[error("the replacement `{0}` in ssl.principal.mapping.rules names a group that its pattern doesn't have")]
-    ReplacementRule(String),
+    Replacement(String),
     /// The pattern of a rule takes too many steps to match the certificate's distinguished name.
     #[error("a pattern in ssl.principal.mapping.rules takes too long on {0}")]
     Effort(String),
@@ -175,7 +175,7 @@ impl ReplacementRule {
             let Some(whole) = groups.get(0) else { break };
             replaced.push_str(&text[copied..whole.start()]);
             self.expand(&template, &groups, &mut replaced)
-                .ok_or_else(|| PrincipalError::ReplacementRule(self.template.clone()))?;
+                .ok_or_else(|| PrincipalError::Replacement(self.template.clone()))?;
             copied = whole.end();
             from = whole.end();
             if whole.start() == whole.end() {

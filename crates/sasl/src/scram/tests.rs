@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use proptest::prelude::*;
 
 use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramLook};
-use super::server::{AccountOf, Accounts as ServerAccounts, AwaitingClientProof};
+use super::server::{AccountOf, Accounts, AwaitingClientProof};
 use super::{client, message};
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::password::Password;
@@ -71,21 +71,21 @@ fn only_the_nonce_of_the_client_may_be_repeated() {
 }
 
 /// A server with the user `alice`, who has two passwords.
-struct Accounts {
+struct TestAccounts {
     hash: ScramHash,
     alice: ScramAccount,
 }
 
 /// Returns the accounts of a server without delegation tokens.
-fn users(users: AccountOf<'_>) -> ServerAccounts<'_> {
-    ServerAccounts { users, delegated: None }
+fn users(users: AccountOf<'_>) -> Accounts<'_> {
+    Accounts { users, delegated: None }
 }
 
-impl Accounts {
-    fn new(hash: ScramHash, password: &str) -> Accounts {
+impl TestAccounts {
+    fn new(hash: ScramHash, password: &str) -> TestAccounts {
         let credential = ScramCredential::new(hash, &Password::new(password), 4096, [9; SALT_RANDOM_LEN]);
         let second = ScramKeys::of_password(hash, &Password::new("second"), &credential.salt, 4096);
-        Accounts { hash, alice: ScramAccount { credential, second } }
+        TestAccounts { hash, alice: ScramAccount { credential, second } }
     }
 
     /// Lets a client log in. Returns the result of the server, and the error of the client if it ended the exchange.
@@ -125,7 +125,7 @@ impl Accounts {
 #[test]
 fn an_unknown_user_fails_like_a_wrong_password() {
     for hash in ScramHash::ALL {
-        let accounts = Accounts::new(hash, "first");
+        let accounts = TestAccounts::new(hash, "first");
         for password in ["first", "second"] {
             assert_eq!(accounts.login("alice", password).unwrap().unwrap().user, "alice");
         }
@@ -191,7 +191,7 @@ fn a_client_refuses_a_false_server() {
 
 #[test]
 fn a_replayed_or_changed_last_message_fails() {
-    let accounts = Accounts::new(ScramHash::Sha256, "first");
+    let accounts = TestAccounts::new(ScramHash::Sha256, "first");
     let account_of = |_: ScramHash, _: &str| accounts.alice.clone();
     let begin = |nonce: &str, first: &str| {
         AwaitingClientProof::new(accounts.hash, first.as_bytes(), nonce, users(&account_of)).unwrap()

@@ -25,7 +25,7 @@ use crate::authority::{
     read_identity, to_pem,
 };
 use crate::certificate::signature::key_parts;
-use crate::certificate::{Certificate, Name};
+use crate::certificate::{Certificate, SubjectAltName};
 use crate::der::Malformed;
 use crate::settings::Settings;
 use crate::store_formats::entries::StorePasswords;
@@ -169,9 +169,9 @@ impl Authority {
             ));
         }
         let key = NodePublicKey(point_of(&wanted.public_key).ok_or_else(|| refused("its key has another algorithm"))?);
-        let name = |name: &Name| match name {
-            Name::Dns(_) | Name::Ip(_) => Ok(name.to_string()),
-            Name::Other(..) => Err(refused("it has names of an unknown kind")),
+        let name = |name: &SubjectAltName| match name {
+            SubjectAltName::Dns(_) | SubjectAltName::Ip(_) => Ok(name.to_string()),
+            SubjectAltName::Other(..) => Err(refused("it has names of an unknown kind")),
         };
         if wanted.names.len() > NAMES_MAX {
             return Err(refused("it has too many names"));

@@ -114,6 +114,6 @@ fn patterns_mean_what_they_mean_in_java() {
 #[test]
 fn names_without_a_rule_are_errors() {
     assert_eq!(mapped("RULE:CN=b/b/", "CN=a"), Err(PrincipalError::NoRule("CN=a".to_owned())));
-    assert_eq!(mapped("RULE:CN=a/$1/", "CN=a"), Err(PrincipalError::ReplacementRule("$1".to_owned())));
+    assert_eq!(mapped("RULE:CN=a/$1/", "CN=a"), Err(PrincipalError::Replacement("$1".to_owned())));
     assert_eq!(PrincipalMapper::new("DEFAULT").unwrap().name_of_peer(None).unwrap(), "ANONYMOUS");
 }
