@@ -17,15 +17,15 @@ use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
 
 use crate::error::ControllerError;
-use crate::members::MemberChanges;
+use crate::failure_detection::broker_sessions::{Heartbeat, Sessions, Transition};
+use crate::failure_detection::controller_failover::Succession;
+use crate::failure_detection::detector::Suspicions;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
-use crate::queue::Queue;
-use crate::reported_logs::ReportedLogs;
+use crate::partition_upkeep::{Upkeep, UpkeepOptions};
+use crate::quorum_members::MemberChanges;
+use crate::reported_replica_logs::ReportedLogs;
 use crate::request::{Answer, Refused, Request, Ticket};
-use crate::sessions::{Heartbeat, Sessions, Transition};
-use crate::succession::Succession;
-use crate::suspicions::Suspicions;
-use crate::upkeep::{Upkeep, UpkeepOptions};
+use crate::request_queue::Queue;
 
 /// The time between two calls of [`Controller::tick`].
 const TICK: Duration = Duration::from_millis(100);

@@ -8,43 +8,35 @@
 //! Every voter of the quorum has a controller. One of them is active: it leads the quorum, has applied all earlier decisions, and
 //! alone decides. A single node is its own active controller, and commits a decision with one sync.
 //!
-//! | file | purpose |
+//! | module | content |
 //! |---|---|
-//! | `controller.rs` | requests in order: decide, commit, answer |
-//! | `members.rs` | the members of the quorum: one voter becomes three |
-//! | `metadata_log.rs` | the readable log of committed batches, with its checkpoints |
-//! | `request.rs`, `queue.rs` | the requests to a controller, its answers, and which requests go first |
-//! | `reported_logs.rs` | the logs of replicas, by which partitions without a replica in sync get a leader |
-//! | `sessions.rs` | which brokers are alive |
-//! | `probe.rs`, `suspicions.rs` | which nodes have probably failed, before their sessions expire |
-//! | `succession.rs` | a dead active controller is replaced at once, and a busy one isn't |
-//! | `controller/liveness.rs` | the time, probes and heartbeats, none of which waits for a decision |
-//! | `returns.rs` | when a broker that was away gets its leaderships back |
-//! | `upkeep.rs` | changes without a request: balanced leaders, more replicas of internal topics |
+//! | `controller` | requests in order: decide, commit, answer |
+//! | `request`, `request_queue` | the requests to a controller, its answers, and which requests go first |
+//! | `failure_detection/` | sessions of brokers, probes, and the quick replacement of a dead active controller |
+//! | `quorum_members/` | changes of the voters: one becomes three |
+//! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
+//! | `partition_upkeep/` | changes without a request: balanced leaders, more replicas of internal topics |
+//! | `reported_replica_logs` | the logs by which partitions without a replica in sync get a leader |
 
 #![forbid(unsafe_code)]
 
 mod controller;
 mod error;
-mod members;
+mod failure_detection;
 mod metadata_log;
-mod probe;
-mod queue;
-mod reported_logs;
+mod partition_upkeep;
+mod quorum_members;
+mod reported_replica_logs;
 mod request;
-mod returns;
-mod sessions;
-mod succession;
-mod suspicions;
-mod upkeep;
+mod request_queue;
 
 pub use controller::{Controller, Effects, Now, Options};
 pub use error::ControllerError;
+pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
+pub use failure_detection::probe::{PROBE_INTERVAL, Probe, ProbeTarget, ProbedListeners};
 pub use metadata_log::{Checkpoint, DIR as METADATA_LOG_DIR, FetchStart, MetadataLog, MetadataLogReader};
-pub use probe::{PROBE_INTERVAL, Probe, ProbeTarget, ProbedListeners};
+pub use partition_upkeep::UpkeepOptions;
 pub use request::{Answer, Refused, Request, Ticket};
-pub use sessions::{Heartbeat, HeartbeatReply};
-pub use upkeep::UpkeepOptions;
 
 #[cfg(test)]
 mod tests;

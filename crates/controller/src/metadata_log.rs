@@ -12,9 +12,9 @@
 //! A checkpoint begins a new segment. The segments since the previous checkpoint stay, so that a node which is a little behind can
 //! go on without a checkpoint.
 
-mod files;
-mod names;
-mod retained;
+mod file_names;
+mod load;
+mod segments;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,9 +24,9 @@ use host::{Disk, FileSlice, Open};
 use metadata::{LogEnd, Voter};
 use record::{Batch, LeaderEpoch, Offset};
 
-pub use names::DIR;
-pub use retained::{Checkpoint, FetchStart};
-use retained::{Retained, Segment};
+pub use file_names::DIR;
+pub use segments::{Checkpoint, FetchStart};
+use segments::{Retained, Segment};
 
 /// The writer of the readable metadata log.
 #[derive(Debug)]
@@ -52,9 +52,9 @@ impl MetadataLog {
     pub fn open(disk: &Disk, parent: &Path, last: Option<LogEnd>) -> io::Result<MetadataLog> {
         let dir = parent.join(DIR);
         disk.create_dir_all(&dir)?;
-        let mut retained = files::read(disk, &dir)?;
+        let mut retained = load::read(disk, &dir)?;
         if last.is_some_and(|last| retained.end().offset > last.offset) {
-            let aside = files::set_aside(disk, parent, &dir)?;
+            let aside = load::set_aside(disk, parent, &dir)?;
             tracing::warn!(
                 from = %dir.display(),
                 to = %aside.display(),
@@ -70,7 +70,7 @@ impl MetadataLog {
     /// Renames the log in `parent`, if there is one, because the node gets another state of the cluster metadata.
     pub fn set_aside(disk: &Disk, parent: &Path) -> io::Result<()> {
         let dir = parent.join(DIR);
-        if disk.exists(&dir)? { files::set_aside(disk, parent, &dir).map(drop) } else { Ok(()) }
+        if disk.exists(&dir)? { load::set_aside(disk, parent, &dir).map(drop) } else { Ok(()) }
     }
 
     /// Returns a reader of the log.
@@ -121,14 +121,14 @@ impl MetadataLog {
     /// Removes what lies before the previous checkpoint. If the log doesn't end at `end`, it continues there, and only nodes that
     /// read the checkpoint can follow.
     pub fn begin_at(&mut self, end: LogEnd, checkpoint: &[u8]) -> io::Result<()> {
-        let path = names::checkpoint_path(&self.dir, end);
+        let path = file_names::checkpoint_path(&self.dir, end);
         self.disk.write_atomic(&path, checkpoint)?;
         let file = Arc::new(self.disk.open(&path, Open::Read)?);
         let continues = self.end() == end;
         if !self.has_segment_at(end.offset) {
             self.begin_segment(end.offset)?;
         }
-        let voters = Batch::parse(checkpoint).ok().and_then(|first| retained::voters_in(&first));
+        let voters = Batch::parse(checkpoint).ok().and_then(|first| segments::voters_in(&first));
         let mut retained = self.lock();
         retained.note_voters(end.offset, voters.unwrap_or_default());
         let removed = retained.begin_at(Checkpoint { end, file, len: checkpoint.len() as u64 }, continues);
@@ -161,7 +161,7 @@ impl MetadataLog {
     }
 
     fn begin_segment(&mut self, base: Offset) -> io::Result<()> {
-        let file = self.disk.open(&names::segment_path(&self.dir, base), Open::Create)?;
+        let file = self.disk.open(&file_names::segment_path(&self.dir, base), Open::Create)?;
         file.set_len(0)?;
         self.has_new_names = true;
         self.lock().segments.push(Segment::empty(base, Arc::new(file)));
@@ -176,7 +176,7 @@ impl MetadataLog {
 impl MetadataLogReader {
     /// Reads the log in `parent` that a stopped node has left, maybe one of Apache Kafka. Changes nothing.
     pub fn open(disk: &Disk, parent: &Path) -> io::Result<MetadataLogReader> {
-        let retained = files::read(disk, &parent.join(DIR))?;
+        let retained = load::read(disk, &parent.join(DIR))?;
         Ok(MetadataLogReader { retained: Arc::new(Mutex::new(retained)) })
     }
 

@@ -3,7 +3,7 @@
 use metadata::{Intent, Refusal, Reply};
 use quorum::Change;
 
-use crate::sessions::{Heartbeat, HeartbeatReply};
+use crate::failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 
 /// A number by which the owner of a controller recognizes the answer to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

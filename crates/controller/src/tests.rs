@@ -1,6 +1,6 @@
 //! A single node's controller, and three controllers that pass each other messages.
 
-mod growing;
+mod quorum_growth;
 
 use std::collections::BTreeMap;
 use std::path::Path;

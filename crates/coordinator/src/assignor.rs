@@ -4,12 +4,12 @@
 //! array that holds the number of the owner of each partition. All functions take linear time in partitions and members, or
 //! nearly so.
 
-mod balance;
+mod group_spec;
 mod range;
-mod spec;
-mod uniform;
+mod uniform_heterogeneous;
+mod uniform_homogeneous;
 
-pub(crate) use spec::{GroupSpec, NO_OWNER, Subscriber};
+pub(crate) use group_spec::{GroupSpec, NO_OWNER, Subscriber};
 
 /// An algorithm that distributes partitions among the members of a consumer group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,8 +38,8 @@ impl Assignor {
         match self {
             _ if spec.members.is_empty() => vec![NO_OWNER; spec.owners.len()],
             Assignor::Range => range::assign(spec),
-            Assignor::Uniform if spec.is_homogeneous() => uniform::assign(spec),
-            Assignor::Uniform => balance::assign(spec),
+            Assignor::Uniform if spec.is_homogeneous() => uniform_homogeneous::assign(spec),
+            Assignor::Uniform => uniform_heterogeneous::assign(spec),
         }
     }
 }

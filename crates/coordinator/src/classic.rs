@@ -4,12 +4,9 @@
 
 mod context;
 mod describe;
-mod group;
 mod join;
-mod members;
 mod rebalance;
 mod session;
-mod subscription;
 mod sync;
 
 use std::sync::Arc;
@@ -23,6 +20,7 @@ use wire::{ErrorCode, Text};
 
 use self::join::JoinAttempt;
 use self::session::LeavingMember;
+use crate::groups::classic_group::{ClassicGroup, names_protocols};
 use crate::records::GroupMetadata;
 use crate::shard::Group;
 use crate::{
@@ -31,8 +29,6 @@ use crate::{
 };
 
 pub use self::describe::{DescribedGroup, DescribedMember};
-pub(crate) use self::group::ClassicGroup;
-pub(crate) use self::members::Member;
 
 impl Shard {
     /// Adds a client to a classic or consumer group, or lets a member rejoin it (JoinGroup). The response is a
@@ -85,7 +81,7 @@ impl Shard {
         if !request.member_id.is_empty() {
             return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
-        if !group::names_protocols(request) {
+        if !names_protocols(request) {
             return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         let name: Arc<str> = request.group_id.into();

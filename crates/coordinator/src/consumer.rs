@@ -6,20 +6,17 @@
 
 mod classic_members;
 mod context;
-mod convert;
 mod describe;
-mod epoch;
-mod error;
-mod group;
+mod group_epoch;
 mod heartbeat;
 mod leave;
-mod member;
-pub(crate) mod re2;
+mod protocol_migration;
+pub(crate) mod re2_syntax;
 mod reconcile;
-mod regex;
+mod regex_subscriptions;
 mod replay;
 mod response;
-mod target;
+mod target_assignment;
 mod timeouts;
 mod validate;
 
@@ -30,14 +27,13 @@ use metadata::Image;
 use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
-use crate::history::Event;
+use crate::group_history::Event;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::shard::Group;
 use crate::{Client, Record, Shard, Step};
 
-use error::ConsumerGroupError;
-
 pub use describe::{DescribedConsumerGroup, DescribedConsumerMember};
-pub(crate) use group::ConsumerGroup;
 pub use response::ConsumerHeartbeatResponse;
 
 impl Shard {

@@ -10,36 +10,44 @@
 //!   while the broker runs. A classic group is written as a whole when a generation is complete, as Kafka does. Parked requests
 //!   and timers are lost in a restart.
 //! * If an append fails, the state is ahead of the log. The caller must then drop the shard and replay the log into a new one.
+//!
+//! | module | content |
+//! |---|---|
+//! | `shard`, `groups/` | the state of groups and their offsets in memory |
+//! | `classic/` | JoinGroup, SyncGroup, Heartbeat and LeaveGroup |
+//! | `consumer/`, `assignor/` | ConsumerGroupHeartbeat, and the assignors of the coordinator (KIP-848) |
+//! | `offsets/` | commits, fetches, deletion and expiry of offsets |
+//! | `records/` | the format of `__consumer_offsets` |
+//! | `group_history/` | the recent events of each group, for `ottla group explain` |
+//! | `transactions/` | the transaction coordinator, and the format of `__transaction_state` |
+//! | `runtime/` | steps, timers, and the interface by which the broker runs both coordinators |
 
 #![forbid(unsafe_code)]
 
-mod abbreviate;
+mod abbreviated_names;
 mod assignor;
 mod classic;
-mod client;
-mod clock;
+mod client_identity;
 mod consumer;
 pub mod consumer_protocol;
-mod history;
+mod group_history;
+mod group_responses;
+mod groups;
 mod offsets;
-mod producer_identity;
 pub mod records;
-mod response;
+mod runtime;
 mod settings;
 mod shard;
-mod state;
-mod step;
-mod timers;
 pub mod transactions;
 
 pub use classic::{DescribedGroup, DescribedMember};
-pub use client::Client;
+pub use client_identity::Client;
 pub use consumer::{ConsumerHeartbeatResponse, DescribedConsumerGroup, DescribedConsumerMember};
-pub use history::{Departure, Event, History, HistoryEntry, RebalanceCause};
+pub use group_history::{Departure, Event, History, HistoryEntry, RebalanceCause};
+pub use group_responses::{JoinResponse, JoinedMember, LeaveResponse, LeftMember, Response, SyncResponse, Ticket};
 pub use offsets::{CommittedPartition, ListedGroup};
-pub use records::Record;
-pub use response::{JoinResponse, JoinedMember, LeaveResponse, LeftMember, Response, SyncResponse, Ticket};
+pub use records::{Record, StoredRecord};
+pub use runtime::state_machine::{PartitionState, StateStep};
+pub use runtime::step::{Now, Step};
 pub use settings::{ConsumerSettings, MigrationPolicy, Settings};
 pub use shard::{Shard, shard_of};
-pub use state::{PartitionState, StateStep, StoredRecord};
-pub use step::{Now, Step};

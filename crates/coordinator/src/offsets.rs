@@ -1,16 +1,14 @@
 //! Stores the committed offsets of all groups, and removes those that are deleted or expired.
 //!
-//! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction wait in [`pending`]
+//! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction are pending
 //! until it is committed.
 
 mod commit;
 mod delete;
 mod expiry;
 mod fetch;
-mod groups;
-mod list;
-mod pending;
-mod store;
+mod group_checks;
+mod list_groups;
 mod transactional;
 
 #[cfg(test)]
@@ -22,8 +20,6 @@ use record::TopicId;
 use wire::ErrorCode;
 
 use crate::{Record, Shard, Step};
-
-pub(crate) use store::Offsets;
 
 /// The committed offset of one partition, as an OffsetFetch response contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]

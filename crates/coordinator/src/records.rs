@@ -5,8 +5,8 @@
 
 mod decode;
 mod encode;
-mod layout;
-mod stored;
+mod schemas;
+mod stored_record;
 #[cfg(test)]
 mod tests;
 
@@ -18,6 +18,7 @@ use record::TopicId;
 pub use decode::DecodeError;
 pub(crate) use encode::BATCH_OVERHEAD;
 pub use encode::EncodedRecord;
+pub use stored_record::StoredRecord;
 
 /// Partitions of several topics: the partition numbers by topic id.
 pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;

@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use record::{ProducerId, TopicId, TransactionResult};
 
-use crate::classic::ClassicGroup;
-use crate::consumer::ConsumerGroup;
-use crate::history::History;
-use crate::offsets::Offsets;
-use crate::state::PartitionState;
-use crate::timers::{Timer, Timers};
+use crate::group_history::History;
+use crate::groups::classic_group::ClassicGroup;
+use crate::groups::committed_offsets::Offsets;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::runtime::state_machine::PartitionState;
+use crate::runtime::timers::{Timer, Timers};
 use crate::{Record, Response, Settings, Step};
 
 /// The groups of one partition of `__consumer_offsets`, with their offsets, timers and histories.

@@ -7,14 +7,14 @@
 //! Version 2 of transactions (KIP-890) gives each transaction an epoch of its own. So a late request of one transaction can't
 //! affect the next one.
 
-mod change;
-mod describe;
-mod end;
+mod add_partitions;
+mod end_txn;
 mod expiry;
-mod init;
-mod partitions;
+mod init_producer_id;
+mod list_transactions;
 mod records;
 mod settings;
+mod state_transitions;
 #[cfg(test)]
 mod tests;
 
@@ -26,16 +26,16 @@ use std::time::Duration;
 use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult};
 use wire::ErrorCode;
 
-use crate::clock::SteadyClock;
-use crate::state::PartitionState;
-use crate::step::{Now, Step};
-use crate::timers::Timers;
+use crate::runtime::state_machine::PartitionState;
+use crate::runtime::steady_clock::SteadyClock;
+use crate::runtime::step::{Now, Step};
+use crate::runtime::timers::Timers;
 
-pub use crate::producer_identity::ProducerIdentity;
-pub use describe::{ListedTransaction, TransactionFilter};
-pub use end::Ending;
-pub use init::ProducerStart;
-pub use partitions::TransactionSender;
+pub use crate::runtime::producer_identity::ProducerIdentity;
+pub use add_partitions::TransactionSender;
+pub use end_txn::Ending;
+pub use init_producer_id::ProducerStart;
+pub use list_transactions::{ListedTransaction, TransactionFilter};
 pub use records::{Transaction, TransactionRecord, TransactionState};
 pub use settings::TransactionSettings;
 

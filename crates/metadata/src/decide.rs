@@ -4,70 +4,56 @@
 //! Only the leader of the metadata quorum makes decisions, one at a time. It commits the records as one [`crate::Batch`] whose
 //! base offset is [`crate::Image::end`] of that image, and replies when they are applied.
 
-mod acls;
 mod alter_configs;
-mod alter_partitions;
-mod brokers;
-mod controllers;
-mod create_partitions;
-mod create_topics;
+mod broker_epoch;
+mod cluster;
 mod decision;
-mod delete_topics;
-mod elections;
-mod eligible_leaders;
-mod features;
-mod log_dirs;
-mod lost_quorum;
-mod partition_change;
-mod placement;
-mod producer_ids;
-mod quotas;
-mod raise_replication;
-mod reassign;
-mod recovery;
-mod replica_log;
-mod scram;
-mod suspects;
-mod tokens;
+mod leadership;
+mod security;
+mod topics;
 
-pub use acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
 pub use alter_configs::{
     AlterConfigs, CONFIG_BYTES_MAX, ConfigAlteration, ConfigChange, ConfigOperation, ConfigRules,
     MAX_CONFIGS_PER_BATCH, MAX_SUBSCRIPTIONS, ResourceChanges,
 };
-pub use alter_partitions::{AlterPartitions, AlteredPartition, PartitionAlteration};
-pub use brokers::{BrokerEpoch, FenceBroker, RegisterBroker, ShutDownBroker, UnfenceBroker, UnregisterBroker};
-pub use create_partitions::{CreatePartitions, MorePartitions, PartitionCreation};
-pub use create_topics::{
-    ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment, TopicCreation,
-    TopicDefaults,
-};
+pub use cluster::brokers::{BrokerEpoch, FenceBroker, RegisterBroker, ShutDownBroker, UnfenceBroker, UnregisterBroker};
+pub use cluster::features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
+pub use cluster::log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
+pub use cluster::producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use decision::Decision;
-pub use delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
-pub use elections::{
+pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, PartitionAlteration};
+pub use leadership::elections::{
     BalanceLeaders, ElectLeaders, Election, ElectionOutcome, ElectionType, Imbalance, unclean_elections,
 };
-pub use features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
-pub use log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
-pub use lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
-pub use partition_change::ReplicaDefaults;
-pub use producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
-pub use quotas::{
+pub use leadership::lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
+pub use leadership::partition_change::ReplicaDefaults;
+pub use leadership::replica_log::{EpochRange, ReplicaLog};
+pub use leadership::suspected_brokers::ReplaceSuspects;
+pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};
+pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
+pub use security::delegation_tokens::{AlterDelegationToken, TokenChange};
+pub use security::quotas::{
     AlterClientQuotas, CONNECTION_CREATION_RATE, CONSUMER_BYTE_RATE, CONTROLLER_MUTATION_RATE, PRODUCER_BYTE_RATE,
     QuotaChange, REQUEST_PERCENTAGE,
 };
-pub use raise_replication::RaiseReplication;
-pub use reassign::{Reassign, Reassignment, ReassignmentOutcome};
-pub use recovery::{RecoverPartitions, ReplicaLogs};
-pub use replica_log::{EpochRange, ReplicaLog};
-pub use scram::{AlterScramCredentials, ScramAlteration};
-pub use suspects::ReplaceSuspects;
-pub use tokens::{AlterDelegationToken, TokenChange};
+pub use security::scram::{AlterScramCredentials, ScramAlteration};
+pub use topics::create_partitions::{CreatePartitions, MorePartitions, PartitionCreation};
+pub use topics::create_topics::{
+    ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment, TopicCreation,
+    TopicDefaults,
+};
+pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
+pub use topics::raise_replication::RaiseReplication;
+pub use topics::reassignment::{Reassign, Reassignment, ReassignmentOutcome};
 
 use std::sync::Arc;
 
 use access::Acl;
 
+use self::cluster::{brokers, controllers, features, log_dirs, producer_ids};
+use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
+use self::security::{acls, delegation_tokens, quotas, scram};
+use self::topics::{create_partitions, create_topics, delete_topics, raise_replication, reassignment};
 use crate::records::RegisterControllerRecord;
 use crate::{Image, Refusal};
 
@@ -204,15 +190,17 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         }
         Intent::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),
         Intent::BalanceLeaders(i) => Ok(elections::balance(image, defaults, i).map(Reply::BalanceLeaders)),
-        Intent::RecoverPartitions(i) => Ok(recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions)),
-        Intent::Reassign(i) => Ok(reassign::decide(image, defaults, i).map(Reply::Reassign)),
+        Intent::RecoverPartitions(i) => {
+            Ok(unclean_recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions))
+        }
+        Intent::Reassign(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::Reassign)),
         Intent::RaiseReplication(i) => Ok(raise_replication::decide(image, defaults, i).map(Reply::RaiseReplication)),
         Intent::UpdateFeatures(i) => {
             features::decide(image, defaults, i).map(|decision| decision.map(|()| Reply::UpdateFeatures))
         }
         Intent::AlterScramCredentials(i) => Ok(scram::decide(image, i).map(Reply::AlterScramCredentials)),
         Intent::AlterDelegationToken(i) => {
-            tokens::decide(image, i).map(|decision| decision.map(Reply::AlterDelegationToken))
+            delegation_tokens::decide(image, i).map(|decision| decision.map(Reply::AlterDelegationToken))
         }
         Intent::AlterClientQuotas(i) => quotas::decide(image, i).map(|decision| decision.map(Reply::AlterClientQuotas)),
         Intent::AllocateProducerIds(i) => {
@@ -228,7 +216,7 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         Intent::FenceBroker(i) => {
             brokers::fence(image, defaults, i).map(|decision| decision.map(|()| Reply::FenceBroker))
         }
-        Intent::ReplaceSuspects(i) => Ok(suspects::decide(image, defaults, i).map(Reply::ReplaceSuspects)),
+        Intent::ReplaceSuspects(i) => Ok(suspected_brokers::decide(image, defaults, i).map(Reply::ReplaceSuspects)),
         Intent::ShutDownBroker(i) => {
             brokers::shut_down(image, defaults, i).map(|decision| decision.map(|()| Reply::ShutDownBroker))
         }

@@ -7,10 +7,10 @@
 mod acls;
 mod broker;
 mod config;
+mod delegation_tokens;
 mod quotas;
 mod scram;
 mod snapshot;
-mod tokens;
 mod topic;
 
 use std::collections::BTreeMap;
@@ -21,10 +21,10 @@ use record::{BrokerId, PartitionIndex, ProducerId, TopicId, Uuid};
 pub use acls::Acls;
 pub use broker::Broker;
 pub use config::{Configs, NamedConfigs};
+pub use delegation_tokens::DelegationTokens;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use scram::{CredentialLook, ScramUsers};
 pub(crate) use snapshot::partition_record;
-pub use tokens::DelegationTokens;
 pub use topic::{Partition, Topic, Topics};
 
 use crate::features::{OTTLA_FEATURE, SELF_HEALING};

@@ -7,7 +7,8 @@
 //! * a [`Batch`] is what one decision adds to the log, and a [`checkpoint`] replaces the beginning of the log;
 //! * an [`Image`] is the result of all records so far: an immutable snapshot that readers share in an `Arc`;
 //! * [`decide()`] turns an [`Intent`] and an image into records and a reply. It runs on the controller only, while every node
-//!   applies the records.
+//!   applies the records. The folders of [`mod@decide`] group the decisions: `topics/`, `leadership/`, `cluster/` and
+//!   `security/`.
 //!
 //! The crate does no I/O and uses neither clocks nor random numbers. An intent contains everything that its decision needs.
 
@@ -20,17 +21,17 @@ mod error;
 pub mod features;
 pub mod format1;
 pub mod image;
-mod name;
 pub mod records;
 mod refusal;
+mod topic_name;
 
 pub use batch::{Batch, Batches, LogEnd, batches};
 pub use decide::{Decision, Intent, Reply, decide};
 pub use error::DecodeError;
 pub use image::{ApplyError, Broker, Configs, DelegationTokens, Image, NamedConfigs, Partition, Topic, Topics};
-pub use name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};
 pub use records::{ConfigResource, Endpoint, Record, SecurityProtocol, Voter, VoterEndpoint};
 pub use refusal::Refusal;
+pub use topic_name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};
 
 #[cfg(test)]
 mod testing;

@@ -9,18 +9,14 @@
 //! An unknown type or version stops the node, which must then be upgraded. If a node skipped a record, its metadata would differ
 //! from that of the others.
 
-mod access;
 mod broker;
 mod cluster;
 mod config;
 mod control;
 mod controller;
+mod security;
 mod topic;
 
-pub use access::{
-    AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, QuotaEntity, RemoveAccessControlEntryRecord,
-    RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
-};
 pub use broker::{
     BrokerRegistrationChangeRecord, Endpoint, FeatureRange, FenceBrokerRecord, RegisterBrokerRecord, SecurityProtocol,
     UnfenceBrokerRecord, UnregisterBrokerRecord,
@@ -35,6 +31,10 @@ pub use control::{
     SnapshotHeaderRecord, Voter, VoterEndpoint, VotersRecord,
 };
 pub use controller::RegisterControllerRecord;
+pub use security::{
+    AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, QuotaEntity, RemoveAccessControlEntryRecord,
+    RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
+};
 pub use topic::{ClearElrRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
 
 use wire::{Message, Reader, Writer};

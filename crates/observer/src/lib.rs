@@ -4,30 +4,30 @@
 //!   [`Image`](metadata::Image) of the cluster metadata whenever that has changed.
 //! * A [`Life`] registers the broker, sends its heartbeats, and asks for permission to stop.
 //!
-//! [`replay`] adds up a metadata log that stopped controllers have left on a disk.
-//!
 //! Both are state machines without I/O, clocks and threads. The caller sends the request that they return, and passes them the
 //! response or the failure, with the time since an arbitrary start. Each has one request in flight. They need no file: after a
 //! restart, the observer begins with the newest checkpoint of the controllers, and the broker with a new registration.
+//!
+//! [`replay`] builds the image from a metadata log that stopped controllers have left on a disk.
 
 #![forbid(unsafe_code)]
 
-mod answer;
-mod download;
+mod broker_lifecycle;
+mod checkpoint_download;
+mod controller_discovery;
 mod error;
-mod kafka_errors;
-mod life;
-mod lookup;
+mod error_codes;
+mod fetch_messages;
 mod observer;
-mod replay;
-mod staged;
-mod tail;
+mod offline_replay;
+mod transaction_buffer;
+mod uncommitted_batches;
 
-pub use answer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
+pub use broker_lifecycle::{Action, End, Heartbeat, Life, LifeAnswer, Refusal, Registration, Timing};
 pub use error::{Fatal, Setback};
-pub use life::{Action, End, Heartbeat, Life, LifeAnswer, Refusal, Registration, Timing};
+pub use fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
 pub use observer::{Observer, Progress};
-pub use replay::{ReplayError, replay};
+pub use offline_replay::{ReplayError, replay};
 
 #[cfg(test)]
 mod testing;

@@ -15,13 +15,13 @@ use metadata::checkpoint::{self, CheckpointError};
 use metadata::{Batch, DecodeError, Image, LogEnd, Record};
 use record::{BrokerId, Offset, Uuid};
 
-use crate::answer::{Address, Answer, FetchAnswer, FetchPosition, SnapshotAnswer, Wanted};
-use crate::download::Download;
+use crate::checkpoint_download::Download;
+use crate::controller_discovery::Lookup;
 use crate::error::{Failure, Fatal, Setback};
-use crate::kafka_errors::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
-use crate::lookup::Lookup;
-use crate::staged::Staged;
-use crate::tail::Tail;
+use crate::error_codes::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
+use crate::fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, SnapshotAnswer, Wanted};
+use crate::transaction_buffer::Staged;
+use crate::uncommitted_batches::Tail;
 
 /// The high watermark before any response has one.
 const UNKNOWN: Offset = Offset(-1);

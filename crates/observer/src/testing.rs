@@ -5,10 +5,8 @@ use std::time::Duration;
 use metadata::{Batch, LogEnd};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
-use crate::answer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
-use crate::kafka_errors::{
-    FENCED_LEADER_EPOCH, NONE, NOT_LEADER_OR_FOLLOWER, SNAPSHOT_NOT_FOUND, UNKNOWN_LEADER_EPOCH,
-};
+use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_LEADER_OR_FOLLOWER, SNAPSHOT_NOT_FOUND, UNKNOWN_LEADER_EPOCH};
+use crate::fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
 use crate::{Fatal, Observer, Progress};
 
 pub(crate) const CLUSTER: Uuid = Uuid([7; 16]);

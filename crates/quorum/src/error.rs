@@ -9,7 +9,7 @@ use metadata::codec::DecodeError;
 use metadata::format1::ConvertError;
 use record::BrokerId;
 
-use crate::member::MemberId;
+use crate::membership::member::MemberId;
 
 /// The reason why the cluster metadata could not be opened. All files are unchanged, so that the operator can examine them.
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,8 @@ use metadata::codec::{DecodeError, Reader, Writer};
 use raft::eraftpb::{self, MessageType, Snapshot};
 
 use crate::codec;
-use crate::member::{self, MemberId};
+use crate::membership::member;
+use crate::membership::member::MemberId;
 
 /// A message by which one member of the quorum replicates log entries, votes or acknowledges.
 ///

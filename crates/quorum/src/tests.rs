@@ -1,14 +1,14 @@
 //! Quorums on simulated disks, whose members exchange messages in memory, keep every acknowledged record.
 
-mod conversion;
+mod address_changes;
 mod crash;
+mod format1_conversion;
+mod lost_majority;
 mod membership;
-mod moves;
-mod network;
-mod random;
-mod recovery;
-mod single;
-mod traps;
+mod raft_pitfalls;
+mod random_faults;
+mod simulated_network;
+mod single_node;
 
 use std::path::Path;
 

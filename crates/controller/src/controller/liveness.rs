@@ -10,9 +10,10 @@ use record::BrokerId;
 use record::planted::{self, Bug};
 
 use super::{Controller, Effects, Now, TICK, check_epoch};
-use crate::probe::{self, Probe, ProbeTarget};
+use crate::failure_detection::broker_sessions::Transition;
+use crate::failure_detection::probe;
+use crate::failure_detection::probe::{Probe, ProbeTarget};
 use crate::request::{Answer, Refused, Request};
-use crate::sessions::Transition;
 
 impl Controller {
     /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the

@@ -4,7 +4,7 @@
 //! The order of the members is the same for every topic. Topics with equally many partitions and the same subscribers are
 //! therefore co-partitioned: the owner of partition 3 of one topic owns partition 3 of the others.
 
-use super::spec::{GroupSpec, NO_OWNER};
+use super::group_spec::{GroupSpec, NO_OWNER};
 
 /// Returns for each partition the index in `spec.members` of the member that is to own it.
 pub(super) fn assign(spec: &GroupSpec<'_>) -> Vec<u32> {

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use wire::ErrorCode;
 
-use super::group::{ClassicGroup, GroupState};
-use crate::history::History;
+use crate::group_history::History;
+use crate::groups::classic_group::{ClassicGroup, GroupState};
+use crate::runtime::timers::{Timer, Timers};
 use crate::shard::Group;
-use crate::timers::{Timer, Timers};
 use crate::{Event, JoinResponse, Response, Settings, Shard, Step, SyncResponse, Ticket};
 
 /// A classic group together with the clock, the timers and everything else that a request or timer may read or change.

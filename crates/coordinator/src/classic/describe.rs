@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use wire::ErrorCode;
 
-use super::group::ClassicGroup;
-use super::members::Member;
 use crate::Shard;
-use crate::abbreviate::abbreviated;
+use crate::abbreviated_names::abbreviated;
+use crate::groups::classic_group::ClassicGroup;
+use crate::groups::classic_members::Member;
 use crate::shard::Group;
 
 /// The first version of DescribeGroups that returns an error for a missing group (KIP-1043).

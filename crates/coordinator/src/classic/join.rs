@@ -7,10 +7,10 @@ use wire::ErrorCode;
 use wire::messages::join_group::JoinGroupRequest;
 
 use super::context::ClassicContext;
-use super::group::{GroupState, head_bytes};
-use super::members::{MEMBER_BYTES, Member, Protocol};
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
-use crate::timers::Timer;
+use crate::groups::classic_group::{GroupState, head_bytes};
+use crate::groups::classic_members::{MEMBER_BYTES, Member, Protocol};
+use crate::runtime::timers::Timer;
 use crate::{Client, Departure, Event, JoinResponse, RebalanceCause, Response, Ticket};
 
 /// The first version of JoinGroup in which a dynamic member first receives its id and must then join with it (KIP-394).

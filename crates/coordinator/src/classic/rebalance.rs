@@ -6,9 +6,9 @@ use std::time::Duration;
 use wire::ErrorCode;
 
 use super::context::ClassicContext;
-use super::group::{GroupState, InitialDelay};
-use super::members::Member;
-use crate::timers::Timer;
+use crate::groups::classic_group::{GroupState, InitialDelay};
+use crate::groups::classic_members::Member;
+use crate::runtime::timers::Timer;
 use crate::{Departure, Event, JoinResponse, RebalanceCause, Response};
 
 /// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot send

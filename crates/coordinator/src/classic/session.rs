@@ -6,8 +6,8 @@ use wire::messages::heartbeat::HeartbeatRequest;
 use wire::{ErrorCode, Text};
 
 use super::context::ClassicContext;
-use super::group::GroupState;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
+use crate::groups::classic_group::GroupState;
 use crate::{Departure, LeftMember, RebalanceCause};
 
 /// A member to remove from its group, as a LeaveGroup request names it.

@@ -7,8 +7,8 @@ use wire::ErrorCode;
 use wire::messages::sync_group::SyncGroupRequest;
 
 use super::context::ClassicContext;
-use super::group::GroupState;
-use crate::timers::Timer;
+use crate::groups::classic_group::GroupState;
+use crate::runtime::timers::Timer;
 use crate::{Departure, Event, RebalanceCause, Response, SyncResponse, Ticket};
 
 impl ClassicContext<'_, '_> {

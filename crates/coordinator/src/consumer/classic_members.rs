@@ -14,15 +14,15 @@ use wire::messages::sync_group::SyncGroupRequest;
 use wire::{ErrorCode, Text};
 
 use super::context::ConsumerContext;
-use super::convert::{encode_assignment, partitions_by_id};
-use super::group::ConsumerGroup;
 use super::heartbeat::{RequestedMember, UpdatedMember};
-use super::member::{Member, MemberState};
+use super::protocol_migration::{encode_assignment, partitions_by_id};
 use crate::classic::SINGLE_LEAVE_UNTIL;
 use crate::consumer_protocol::{PROTOCOL_TYPE, Subscription};
-use crate::history::{Departure, RebalanceCause};
+use crate::group_history::{Departure, RebalanceCause};
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_member::{Member, MemberState};
 use crate::records::{ClassicMemberMetadata, ConsumerGroupMemberMetadata, Partitions};
-use crate::timers::Timer;
+use crate::runtime::timers::Timer;
 use crate::{
     Client, JoinResponse, LeaveResponse, LeftMember, MigrationPolicy, Response, Shard, Step, SyncResponse, Ticket,
 };

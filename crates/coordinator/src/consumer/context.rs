@@ -1,9 +1,9 @@
 //! Access to a consumer group together with the clock, the timers and the records of the current request.
 
-use super::group::ConsumerGroup;
-use crate::history::{Event, History};
+use crate::group_history::{Event, History};
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::runtime::timers::Timers;
 use crate::shard::Group;
-use crate::timers::Timers;
 use crate::{Record, Settings, Shard, Step};
 
 /// A consumer group together with the clock, the timers and everything else that a request or timer may read or change.

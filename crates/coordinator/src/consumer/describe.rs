@@ -5,10 +5,10 @@ use std::sync::Arc;
 use metadata::Image;
 use wire::ErrorCode;
 
-use super::error::ConsumerGroupError;
-use super::group::ConsumerGroup;
-use super::member::Member;
 use crate::Settings;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_group_error::ConsumerGroupError;
+use crate::groups::consumer_member::Member;
 use crate::records::Partitions;
 
 /// The description of a consumer group, as a ConsumerGroupDescribe response contains it.

@@ -10,18 +10,18 @@ use wire::Array;
 use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
 use super::context::ConsumerContext;
-use super::error::ConsumerGroupError;
-use super::group::{ConsumerGroup, ReconciliationProgress};
-use super::member::{
-    JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState,
-};
 use super::response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
-use super::{re2, reconcile};
-use crate::history::{Departure, Event, RebalanceCause};
+use super::{re2_syntax, reconcile};
+use crate::group_history::{Departure, Event, RebalanceCause};
+use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
+use crate::groups::consumer_group_error::ConsumerGroupError;
+use crate::groups::consumer_member::{
+    JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState,
+};
 use crate::records::{BATCH_OVERHEAD, ConsumerGroupMemberMetadata, Partitions};
+use crate::runtime::timers::Timer;
 use crate::shard::Group;
-use crate::timers::Timer;
 use crate::{Client, Record, Shard, Step};
 
 /// A member of a consumer group after a request has updated its metadata.
@@ -85,7 +85,8 @@ impl Shard {
             return Err(ConsumerGroupError::RecordTooLarge(max));
         }
         let expression = request.subscribed_topic_regex.filter(|expression| !expression.is_empty());
-        let compiled = expression.map(|expression| Ok((expression.into(), re2::compile(expression)?))).transpose()?;
+        let compiled =
+            expression.map(|expression| Ok((expression.into(), re2_syntax::compile(expression)?))).transpose()?;
         self.make_consumer_group(step, request.group_id, request.member_id)?;
         if let (Some((expression, compiled)), Some(context)) = (compiled, self.consumer_context(step, request.group_id))
         {

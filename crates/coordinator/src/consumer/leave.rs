@@ -6,14 +6,14 @@ use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
 use super::context::ConsumerContext;
-use super::error::ConsumerGroupError;
-use super::group::ConsumerGroup;
-use super::member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use super::response::ConsumerHeartbeatResponse;
-use crate::history::{Departure, Event, RebalanceCause};
+use crate::group_history::{Departure, Event, RebalanceCause};
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_group_error::ConsumerGroupError;
+use crate::groups::consumer_member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use crate::records::Partitions;
+use crate::runtime::timers::Timer;
 use crate::shard::Group;
-use crate::timers::Timer;
 use crate::{Record, Shard, Step};
 
 impl Shard {

@@ -7,8 +7,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use record::TopicId;
 
-use super::error::ConsumerGroupError;
-use super::member::{Member, MemberState};
+use crate::groups::consumer_group_error::ConsumerGroupError;
+use crate::groups::consumer_member::{Member, MemberState};
 use crate::records::{CurrentMemberAssignment, PartitionEpochs, Partitions};
 
 /// The input from which the next step of a member's move to its target assignment is computed.

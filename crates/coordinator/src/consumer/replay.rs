@@ -3,9 +3,9 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use super::group::ConsumerGroup;
-use super::member::{Member, MemberState};
 use crate::Record;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_member::{Member, MemberState};
 use crate::records::{ConsumerGroupMemberMetadata, CurrentMemberAssignment, PartitionEpochs, Partitions};
 
 /// Returns the name of the consumer group that a record belongs to; `None` for committed offsets and for records of classic

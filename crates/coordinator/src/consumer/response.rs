@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wire::ErrorCode;
 
-use super::error::ConsumerGroupError;
+use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::records::Partitions;
 
 /// The response to the heartbeat of a consumer group's member, with its epoch and perhaps a new assignment.

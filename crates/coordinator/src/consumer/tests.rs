@@ -1,11 +1,11 @@
 //! Tests that consumer groups respond to each request as expected, with a simulated clock.
 
-mod large;
+mod invalid_requests;
+mod large_group;
 mod membership;
-mod mixed;
-mod mixed_model;
-mod model;
-mod refusals;
+mod mixed_protocols;
+mod mixed_protocols_random;
+mod random;
 mod regexes;
 mod static_members;
 
@@ -19,12 +19,12 @@ use record::{PartitionIndex, Timestamp, TopicId, Uuid};
 use wire::Array;
 use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
-use super::member::Member;
 use super::*;
 use crate::Settings;
+use crate::groups::consumer_member::Member;
 use crate::records::Partitions;
-use crate::step::Now;
-use crate::timers::Timer;
+use crate::runtime::step::Now;
+use crate::runtime::timers::Timer;
 
 /// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that no
 /// partition has two owners.

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::context::ConsumerContext;
-use super::member::{Member, MemberState};
-use crate::history::Departure;
+use crate::group_history::Departure;
+use crate::groups::consumer_member::{Member, MemberState};
+use crate::runtime::timers::Timer;
 use crate::shard::Group;
-use crate::timers::Timer;
 use crate::{Shard, Step};
 
 impl Shard {

@@ -6,10 +6,12 @@ use wire::Array;
 use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
-use super::error::ConsumerGroupError;
-use super::group::ConsumerGroup;
-use super::member::{JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member};
 use crate::Settings;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::consumer_group_error::ConsumerGroupError;
+use crate::groups::consumer_member::{
+    JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member,
+};
 use crate::records::Partitions;
 
 /// Checks the fields of a ConsumerGroupHeartbeat request that do not depend on the group.

@@ -7,7 +7,7 @@ use record::TopicId;
 use wire::ErrorCode;
 use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 
-use crate::classic::ClassicGroup;
+use crate::groups::classic_group::ClassicGroup;
 use crate::records::OffsetCommit;
 use crate::shard::Group;
 use crate::{Record, Shard, Step};

@@ -8,7 +8,7 @@ use wire::ErrorCode;
 use wire::messages::offset_delete::OffsetDeleteRequest;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
-use crate::timers::Timer;
+use crate::runtime::timers::Timer;
 use crate::{Record, Shard, Step};
 
 impl Shard {

@@ -8,11 +8,11 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::groups::ExpiryRule;
-use super::store::ExpiryCursor;
+use super::group_checks::ExpiryRule;
+use crate::groups::committed_offsets::ExpiryCursor;
 use crate::records::OffsetCommit;
+use crate::runtime::timers::Timer;
 use crate::shard::Group;
-use crate::timers::Timer;
 use crate::{Shard, Step};
 
 /// The maximum number of records that are written at a time to remove expired offsets and empty groups. The last group may add a

@@ -7,7 +7,7 @@ use record::TopicId;
 use wire::ErrorCode;
 
 use super::CommittedPartition;
-use super::store::GroupOffsets;
+use crate::groups::committed_offsets::GroupOffsets;
 use crate::records::OffsetCommit;
 use crate::{Shard, Step};
 

@@ -11,8 +11,8 @@ use wire::messages::txn_offset_commit::{
 };
 
 use super::commit::CommitScope;
-use super::pending::CommittedOffset;
-use crate::consumer::ConsumerGroup;
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::pending_offsets::CommittedOffset;
 use crate::shard::Group;
 use crate::transactions::ProducerIdentity;
 use crate::{Record, Shard, Step};

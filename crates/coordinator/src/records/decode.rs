@@ -6,7 +6,7 @@ use std::sync::Arc;
 use thiserror::Error;
 use wire::{Array, Message, Reader};
 
-use super::layout::{
+use super::schemas::{
     ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndKey, GroupKey, GroupMember,
     GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
     TargetMemberValue, TargetMetadataValue, TopicPartitions,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wire::{Message, Writer};
 
-use super::layout::{
+use super::schemas::{
     Classic, ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndKey, GroupKey,
     GroupMember, GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
     TargetMemberValue, TargetMetadataValue, TopicPartitions,

@@ -7,8 +7,7 @@ use record::{ProducerEpoch, ProducerId};
 use wire::{Array, Message, Reader, Writer};
 
 use super::TransactionPartitions;
-use crate::records::{DecodeError, EncodedRecord};
-use crate::state::StoredRecord;
+use crate::records::{DecodeError, EncodedRecord, StoredRecord};
 
 /// A record of `__transaction_state`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,9 +8,9 @@ use metadata::{Image, LogEnd};
 use record::{ProducerEpoch, ProducerId, Timestamp, TransactionResult, Uuid};
 use wire::ErrorCode;
 
-use super::change::EPOCH_MAX;
+use super::state_transitions::EPOCH_MAX;
 use super::*;
-use crate::state::StoredRecord as _;
+use crate::StoredRecord as _;
 
 const ID: &str = "orders-1";
 const TIMEOUT_MS: i32 = 60_000;

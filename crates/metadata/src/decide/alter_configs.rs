@@ -5,8 +5,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::decision::Decision;
-use super::eligible_leaders;
-use super::partition_change::MIN_IN_SYNC;
+use super::leadership::eligible_leaders;
+use super::leadership::partition_change::MIN_IN_SYNC;
 use crate::records::ConfigRecord;
 use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name};
 

@@ -6,7 +6,7 @@ use record::LeaderEpoch;
 
 use super::*;
 use crate::Leader;
-use crate::kafka_errors::INCONSISTENT_CLUSTER_ID;
+use crate::error_codes::INCONSISTENT_CLUSTER_ID;
 use crate::testing::{CLUSTER, Quorum};
 
 /// The metadata log of an Apache Kafka 4.3.1 node. It has a transaction, a deleted topic, a quota, and at offsets 68 and 109 a

@@ -3,7 +3,7 @@
 use metadata::records::TopicRecord;
 use record::Offset;
 
-use super::network::{Network, port};
+use super::simulated_network::{Network, port};
 use super::*;
 use crate::{Change, ChangeError, MemberId, StepError};
 

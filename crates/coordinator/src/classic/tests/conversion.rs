@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::fixture::{Fixture, Join, known, new};
-use crate::classic::{ClassicGroup, Member};
+use crate::groups::classic_group::ClassicGroup;
+use crate::groups::classic_members::Member;
 use crate::records::MemberMetadata;
 use crate::{RebalanceCause, Record};
 

@@ -174,7 +174,7 @@ impl Fixture {
         self
     }
 
-    pub(super) fn group(&self) -> &crate::classic::ClassicGroup {
+    pub(super) fn group(&self) -> &crate::groups::classic_group::ClassicGroup {
         match self.shard.groups.get("g") {
             Some(Group::Classic(group)) => group,
             _ => panic!("no classic group"),

@@ -3,7 +3,7 @@
 use wire::ErrorCode;
 
 use super::fixture::{Fixture, Join, known, named, new};
-use crate::timers::Timer;
+use crate::runtime::timers::Timer;
 
 const NONE: ErrorCode = ErrorCode::NONE;
 const UNKNOWN: ErrorCode = ErrorCode::UNKNOWN_MEMBER_ID;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::fixture::{Fixture, Join, named, new, settings};
-use crate::classic::ClassicGroup;
+use crate::groups::classic_group::ClassicGroup;
 use crate::shard::Group;
 use crate::{Record, Settings, Shard};
 

@@ -152,7 +152,7 @@ fn consumers_with_an_invalid_subscription_may_read_any_topic() {
 
 #[test]
 fn a_group_that_never_had_members_is_simple() {
-    use crate::classic::ClassicGroup;
+    use crate::groups::classic_group::ClassicGroup;
     assert!(ClassicGroup::simple().is_simple());
     assert!(!loaded(&[group(&[])]).group().is_simple());
     let mut fixture = Fixture::new();

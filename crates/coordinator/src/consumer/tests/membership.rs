@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::*;
-use crate::history::Departure;
+use crate::group_history::Departure;
 
 const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

@@ -1,7 +1,7 @@
 //! Static members of consumer groups keep their partitions while they restart (KIP-848).
 
 use super::*;
-use crate::history::Departure;
+use crate::group_history::Departure;
 
 fn static_join<'a>(member: &'a str, instance: &'a str) -> ConsumerGroupHeartbeatRequest<'a> {
     ConsumerGroupHeartbeatRequest { instance_id: Some(instance), ..join(member, &["a"]) }

@@ -1,0 +1,113 @@
+//! Adapts the elections of the quorum to what probes show: a dead leader is replaced at once, and a busy one gets more
+//! time.
+
+use std::time::Duration;
+
+use quorum::Quorum;
+use record::{BrokerId, LeaderEpoch};
+
+use super::detector::Suspicions;
+
+/// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s. A controller
+/// that is stuck for longer, for example on its disk, is replaced.
+const PATIENCE_TICKS: u32 = 40;
+/// The time before the first candidacy, in which the other voters notice the leader's death, too.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+/// The time between the candidacies of two voters. They take turns, so that they don't split the votes.
+const TURN: Duration = Duration::from_millis(50);
+/// The time for which a vote that has begun is left alone. It includes a sync on the candidate and one on each voter.
+const VOTE: Duration = Duration::from_millis(400);
+/// The time after which only Raft's own timeouts start elections again.
+const HURRY_MAX: Duration = Duration::from_millis(1500);
+
+/// The state by which one member of the quorum departs from Raft's own timeouts.
+#[derive(Debug, Default)]
+pub(crate) struct Succession {
+    /// The number of ticks by which the present election timeout has grown.
+    prolonged: u32,
+    hurry: Option<Hurry>,
+}
+
+/// The search for the successor of a dead leader.
+#[derive(Debug)]
+struct Hurry {
+    dead: BrokerId,
+    /// The epoch in which the dead node led.
+    led_in: LeaderEpoch,
+    /// The newest epoch that this member has seen.
+    epoch: LeaderEpoch,
+    /// The time from the beginning of a round of candidacies to that of this member.
+    own_turn: Duration,
+    round: Duration,
+    campaigns_at: Duration,
+    ends_at: Duration,
+}
+
+impl Succession {
+    /// Advances the clock of the quorum by a tick. Its election timeout doesn't pass while the awaited processes run:
+    /// that of the leader, or on the leader those of a majority.
+    pub(crate) fn tick(&mut self, quorum: &mut Quorum, suspicions: &Suspicions) {
+        if !quorum.nears_timeout() {
+            self.prolonged = 0;
+        } else if self.prolonged < PATIENCE_TICKS && awaited_run(quorum, suspicions) {
+            self.prolonged += 1;
+            quorum.prolong_timeout();
+        }
+        quorum.tick();
+    }
+
+    /// Reacts to the refusal of `node`. Its followers elect a successor, and a leader without a majority steps down.
+    pub(crate) fn refused(&mut self, node: BrokerId, quorum: &mut Quorum, suspicions: &Suspicions, now: Duration) {
+        let (own, voters) = (quorum.member().node, quorum.voters());
+        let mut left: Vec<_> = voters.iter().map(|voter| voter.node).filter(|id| !suspicions.refuses(*id)).collect();
+        left.sort_unstable();
+        let Some(rank) = left.iter().position(|id| *id == own) else { return };
+        if quorum.leader() == Some(own) && 2 * left.len() <= voters.len() {
+            tracing::warn!("most controllers refuse connections, so this one is no longer the active one");
+            quorum.step_down();
+        } else if quorum.leader() == Some(node) {
+            tracing::info!(node = node.0, "the active controller refuses connections; electing another one");
+            let (epoch, own_turn, round) = (quorum.epoch(), TURN * rank as u32, TURN * left.len() as u32);
+            let (campaigns_at, ends_at) = (now + FIRST_PAUSE + own_turn, now + HURRY_MAX);
+            self.hurry = Some(Hurry { dead: node, led_in: epoch, epoch, own_turn, round, campaigns_at, ends_at });
+        }
+    }
+
+    /// Makes this member a candidate if its leader is dead and it is its turn.
+    pub(crate) fn advance(&mut self, quorum: &mut Quorum, suspicions: &Suspicions, now: Duration) {
+        let Some(hurry) = &mut self.hurry else { return };
+        // A message that the leader sent before its death makes it the leader again.
+        let has_successor =
+            quorum.leader().is_some_and(|leader| (leader, quorum.epoch()) != (hurry.dead, hurry.led_in));
+        if has_successor || !suspicions.refuses(hurry.dead) || now >= hurry.ends_at {
+            self.hurry = None;
+            return;
+        }
+        quorum.forget_leader();
+        if quorum.epoch() != hurry.epoch {
+            (hurry.epoch, hurry.campaigns_at) = (quorum.epoch(), now + VOTE + hurry.own_turn);
+        }
+        if now >= hurry.campaigns_at {
+            hurry.campaigns_at = now + hurry.round;
+            if let Err(error) = quorum.campaign() {
+                tracing::debug!(%error, "this controller can't be a candidate now");
+            }
+        }
+    }
+
+    /// Returns the time at which [`Succession::advance`] has something to do; `None` while the leader lives.
+    pub(crate) fn due_at(&self) -> Option<Duration> {
+        self.hurry.as_ref().map(|hurry| hurry.campaigns_at)
+    }
+}
+
+fn awaited_run(quorum: &Quorum, suspicions: &Suspicions) -> bool {
+    match quorum.followed_leader() {
+        Some((leader, _)) => suspicions.runs(leader),
+        None => {
+            let voters = quorum.voters();
+            let others = voters.iter().filter(|voter| suspicions.runs(voter.node)).count();
+            2 * (others + 1) > voters.len()
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Decides from the results of probes which nodes have probably failed, long before their sessions expire.
+//!
+//! Only a node that has answered a probe can become a suspect. A firewall that has always kept probes away thus changes
+//! nothing.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metadata::features::WHOLE_SESSION;
+use metadata::{Broker, Image};
+use record::BrokerId;
+
+use super::probe::Probe;
+
+/// The number of unanswered probes in a row from which on a node is not known to run.
+const DOUBT: u32 = 2;
+/// The number of unanswered probes in a row from which on a node counts as one of many that have fallen silent
+/// together.
+const QUIET: u32 = 4;
+/// The number of unanswered probes in a row that makes a node a suspect: 2 s.
+const SILENT: u32 = 8;
+/// The number that replaces [`SILENT`] while many nodes are silent: 6 s. The cause is then more likely near this node,
+/// or passes soon.
+const SILENT_AMONG_MANY: u32 = 24;
+/// The time after a refusal in which messages of the node prove nothing, because it may have sent them before it died.
+const STRAGGLERS: Duration = Duration::from_millis(250);
+
+/// The knowledge of one controller about the processes of other nodes.
+#[derive(Debug)]
+pub(crate) struct Suspicions {
+    /// `false` if silence makes no suspects, because the operator has chosen a session timeout.
+    suspects_silent: bool,
+    nodes: BTreeMap<BrokerId, Contact>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Contact {
+    /// The node has answered a probe. `unanswered` is the number of probes since its last sign of life.
+    Trusted { unanswered: u32 },
+    /// The node has given no sign of life for too long.
+    Silent,
+    /// The node closed its connection at this time, and refuses new ones.
+    Refusing { since: Duration },
+}
+
+impl Suspicions {
+    pub(crate) fn new(suspects_silent: bool) -> Suspicions {
+        Suspicions { suspects_silent, nodes: BTreeMap::new() }
+    }
+
+    /// Takes the result of a probe. `image` tells how many brokers there are.
+    pub(crate) fn probed(&mut self, node: BrokerId, probe: Probe, image: &Image, now: Duration) {
+        let next = match (probe, self.nodes.get(&node)) {
+            (Probe::Answered, _) => Contact::Trusted { unanswered: 0 },
+            (Probe::Refused, Some(_)) => Contact::Refusing { since: now },
+            (Probe::Unanswered, Some(&Contact::Trusted { unanswered })) => match unanswered.saturating_add(1) {
+                unanswered if self.is_too_long(unanswered, image) => Contact::Silent,
+                unanswered => Contact::Trusted { unanswered },
+            },
+            _ => return,
+        };
+        self.nodes.insert(node, next);
+    }
+
+    fn is_too_long(&self, unanswered: u32, image: &Image) -> bool {
+        self.suspects_silent && unanswered >= SILENT && (unanswered >= SILENT_AMONG_MANY || !self.are_many_quiet(image))
+    }
+
+    /// Returns whether several brokers have fallen silent, and more than a third of those in service.
+    fn are_many_quiet(&self, image: &Image) -> bool {
+        let serving = || image.brokers().filter(|broker| !broker.fenced);
+        let is_quiet =
+            |id| matches!(self.nodes.get(&id), Some(Contact::Silent | Contact::Trusted { unanswered: QUIET.. }));
+        let quiet = serving().filter(|broker| is_quiet(broker.id)).count();
+        quiet > 1 && 3 * quiet > serving().count()
+    }
+
+    /// Takes another sign of life than the answer to a probe: a heartbeat, or a message of the quorum. If it comes from
+    /// a suspect, probes have misjudged the node, and don't count until it answers one again.
+    pub(crate) fn heard(&mut self, node: BrokerId, now: Duration) {
+        match self.nodes.get_mut(&node) {
+            Some(Contact::Trusted { unanswered }) => *unanswered = 0,
+            Some(Contact::Refusing { since }) if now < *since + STRAGGLERS => {}
+            Some(Contact::Refusing { .. } | Contact::Silent) => drop(self.nodes.remove(&node)),
+            None => {}
+        }
+    }
+
+    /// Returns whether the process of `node` has given a sign of life a moment ago.
+    pub(crate) fn runs(&self, node: BrokerId) -> bool {
+        matches!(self.nodes.get(&node), Some(Contact::Trusted { unanswered: ..DOUBT }))
+    }
+
+    /// Returns whether `node` has closed its connection and refuses new ones.
+    pub(crate) fn refuses(&self, node: BrokerId) -> bool {
+        matches!(self.nodes.get(&node), Some(Contact::Refusing { .. }))
+    }
+
+    /// Returns the brokers that have probably failed and aren't fenced yet, in the order of their ids.
+    pub(crate) fn suspects(&self, image: &Image) -> Vec<BrokerId> {
+        let is_suspect = |broker: &Broker, contact: &Contact| match contact {
+            Contact::Trusted { .. } => false,
+            Contact::Silent => !broker.supports(WHOLE_SESSION, 1),
+            Contact::Refusing { .. } => true,
+        };
+        let known = self.nodes.iter().filter_map(|(id, contact)| Some((image.broker(*id)?, contact)));
+        let serving = known.filter(|(broker, _)| !broker.fenced && broker.is_self_healing());
+        serving.filter(|(broker, contact)| is_suspect(broker, contact)).map(|(broker, _)| broker.id).collect()
+    }
+}

@@ -1,0 +1,161 @@
+//! The changes that the active controller makes by itself, to keep partitions available and their leaders balanced.
+
+mod leader_failback;
+mod min_insync_replicas;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::decide::{BalanceLeaders, ElectLeaders, Election, ElectionType, Imbalance, RaiseReplication};
+use metadata::{Image, Intent, LogEnd, Reply};
+use record::BrokerId;
+
+use crate::partition_upkeep::leader_failback::Returns;
+
+/// The time between two looks at the cluster metadata. A look without changes in between costs nothing.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The largest number of leaders that one change elects.
+const ELECTIONS_MAX: usize = 1000;
+/// The largest number of partitions of one topic that get more replicas at the same time.
+const RAISES_MAX: usize = 16;
+
+/// The settings of the changes that a controller makes by itself.
+#[derive(Debug, Clone, Default)]
+pub struct UpkeepOptions {
+    /// The time between two searches for partitions whose leader isn't the preferred replica; `None` to leave these as they are.
+    pub balance_interval: Option<Duration>,
+    /// `true` if a broker that was away gets its leaderships back within seconds, instead of at the next search.
+    pub returns_leaders: bool,
+    /// `true` if other replicas take over from a node that is silent for two seconds, instead of at the end of its session.
+    pub suspects_silent: bool,
+    /// The topics that get more replicas as brokers join, each with the number of replicas that its partitions shall have.
+    pub raised: Vec<(Arc<str>, usize)>,
+    /// `true` if the settings of the node let these topics get `min.insync.replicas=2` with their third replica.
+    pub chooses_min_in_sync: bool,
+}
+
+/// The changes that the active controller makes by itself.
+#[derive(Debug)]
+pub struct Upkeep {
+    options: UpkeepOptions,
+    due: VecDeque<Intent>,
+    next_look: Duration,
+    next_balance: Duration,
+    /// The end of the metadata log at the latest look.
+    seen: Option<LogEnd>,
+    returns: Returns,
+    /// The brokers that lacked leaderships at the latest look, because they were away.
+    owed: BTreeSet<BrokerId>,
+}
+
+impl Upkeep {
+    pub fn new(options: UpkeepOptions) -> Upkeep {
+        Upkeep {
+            options,
+            due: VecDeque::new(),
+            next_look: Duration::ZERO,
+            next_balance: Duration::ZERO,
+            seen: None,
+            returns: Returns::default(),
+            owed: BTreeSet::new(),
+        }
+    }
+
+    /// Takes note of which brokers are in service. Controllers that aren't active do this, too.
+    pub fn observe(&mut self, image: &Image, suspects: &[BrokerId], now: Duration) {
+        self.returns.observe(image, suspects, now);
+    }
+
+    /// Returns whether [`Upkeep::next`] may have a change.
+    pub fn is_due(&self, now: Duration) -> bool {
+        !self.due.is_empty() || now >= self.next_look
+    }
+
+    /// Begins the work of a new active controller. Brokers that were fenced with the old one get time to return before leaderships move.
+    pub fn begin(&mut self, now: Duration) {
+        self.due.clear();
+        self.returns.owe_all();
+        (self.seen, self.next_look) = (None, now + PAUSE);
+        self.next_balance = now + self.options.balance_interval.unwrap_or_default();
+    }
+
+    /// Returns the next change to decide on, from the cluster metadata `image`; `None` if there is none at the moment.
+    pub fn next(&mut self, image: &Image, now: Duration) -> Option<Intent> {
+        if self.due.is_empty() && now >= self.next_look {
+            self.next_look = now + PAUSE;
+            self.look(image, now);
+        }
+        self.due.pop_front()
+    }
+
+    fn look(&mut self, image: &Image, now: Duration) {
+        // A single broker leads everything that it can lead.
+        if image.brokers().nth(1).is_none() {
+            return;
+        }
+        let balance = |imbalance| Intent::BalanceLeaders(BalanceLeaders { imbalance, elections_max: ELECTIONS_MAX });
+        let is_new = self.seen != Some(image.end());
+        if is_new {
+            self.seen = Some(image.end());
+            self.due.push_back(balance(Imbalance::NoLeader));
+            let raised = self.options.raised.iter().filter(|_| self.options.chooses_min_in_sync);
+            self.due
+                .extend(raised.filter_map(|(topic, factor)| min_insync_replicas::before_raise(image, topic, *factor)));
+            let raise = |(topic, factor): &(Arc<str>, usize)| {
+                Intent::RaiseReplication(RaiseReplication {
+                    topic: Arc::clone(topic),
+                    factor: *factor,
+                    moves_max: RAISES_MAX,
+                })
+            };
+            self.due.extend(self.options.raised.iter().map(raise));
+        }
+        if let Some(interval) = self.options.balance_interval.filter(|_| now >= self.next_balance) {
+            self.next_balance = now + interval;
+            self.owed.clear();
+            self.prefer(image, &self.returns.steady(now).collect());
+        } else if self.options.returns_leaders {
+            let is_self_healing = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_self_healing());
+            let owed: BTreeSet<BrokerId> = self.returns.owed(now).filter(is_self_healing).collect();
+            if owed.is_empty() {
+                self.owed.clear();
+            } else if is_new || owed != self.owed {
+                self.owed = self.prefer(image, &owed);
+                owed.difference(&self.owed).for_each(|id| self.returns.settle(*id));
+            }
+        }
+    }
+
+    /// Elects `brokers` where they are the preferred replica and in sync. Returns those of them that don't lead all
+    /// partitions yet which prefer them.
+    fn prefer(&mut self, image: &Image, brokers: &BTreeSet<BrokerId>) -> BTreeSet<BrokerId> {
+        let (mut lacking, mut elections) = (BTreeSet::new(), Vec::new());
+        for topic in image.topics().iter() {
+            for (index, partition) in topic.partitions() {
+                let is_lacking = |id: &&BrokerId| brokers.contains(id) && partition.leader != Some(**id);
+                let Some(preferred) = partition.replicas.first().filter(is_lacking) else { continue };
+                lacking.insert(*preferred);
+                if partition.leader.is_some() && partition.isr.contains(preferred) {
+                    elections.push(Election { topic: Arc::clone(&topic.name), index });
+                }
+            }
+        }
+        let elect = |some: &[Election]| {
+            Intent::ElectLeaders(ElectLeaders {
+                logs: Default::default(),
+                election_type: ElectionType::Preferred,
+                partitions: Some(some.to_vec()),
+            })
+        };
+        self.due.extend(elections.chunks(ELECTIONS_MAX).map(elect));
+        lacking
+    }
+
+    /// Takes the reply to a change. One that was too large for a single batch goes on.
+    pub fn decided(&mut self, intent: Intent, reply: &Reply) {
+        if *reply == Reply::BalanceLeaders(true) {
+            self.due.push_front(intent);
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Changes the members of the quorum: those that somebody asked for, and those that [`voter_selection`] finds necessary.
+//!
+//! A node that joins the cluster first replicates the metadata log without a vote. Each change of the voters follows a
+//! roll call, so that it counts only on members that answer at that moment.
+//!
+//! A member's range of `kraft.version` stores what the operator wants for it. With level 0 alone it gets no vote by
+//! itself: its node lacks the role of a controller, or somebody has taken the vote away. With level 1 alone somebody
+//! has given it the vote.
+
+mod voter_selection;
+
+use std::collections::VecDeque;
+
+use metadata::Voter;
+use quorum::{Change, ChangeError, MemberId, Quorum, Replica, Status};
+use record::BrokerId;
+use record::planted::{self, Bug};
+
+use crate::request::{Answer, Refused, Ticket};
+use voter_selection::{Candidate, Step};
+
+/// The largest number of metadata records that a member may lack to count as caught up.
+const LAG_MAX: i64 = 100;
+
+/// The answers to requests, with the tickets of the requests.
+type Answers = Vec<(Ticket, Result<Answer, Refused>)>;
+
+/// The changes of the quorum's members that are under way.
+#[derive(Debug, Default)]
+pub struct MemberChanges {
+    /// The changes that somebody asked for, in order.
+    waiting: VecDeque<(Ticket, Change)>,
+    /// The change that somebody asked for, and that the quorum commits now.
+    in_progress: Option<(Ticket, Change)>,
+    /// The change for which a roll call is under way.
+    calling: Option<Step>,
+    /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the
+    /// vote.
+    heir: Option<(BrokerId, usize)>,
+}
+
+/// The state of the roll call before a change of the voters.
+enum RollCall {
+    /// The quorum must make a turn to send its heartbeats.
+    Begun,
+    Waiting,
+    Passed,
+    Failed,
+}
+
+impl MemberChanges {
+    /// Adds a change that somebody asked for.
+    pub fn request(&mut self, ticket: Ticket, change: Change) {
+        self.waiting.push_back((ticket, change));
+    }
+
+    /// Answers the change that is committed, and proposes the next one. Returns `true` if the quorum must make a turn.
+    /// Only the leader may call this.
+    pub fn advance(&mut self, quorum: &mut Quorum, answers: &mut Answers) -> bool {
+        if quorum.is_changing_members() {
+            return false;
+        }
+        let status = quorum.status();
+        if let Some((ticket, change)) = self.in_progress.take() {
+            let dropped = || Refused::NotCommitted("the quorum dropped the change".to_owned());
+            answers.push((ticket, is_done(&change, &status).then_some(Answer::Members).ok_or_else(dropped)));
+        }
+        if let Some(update) = moved(&status, quorum) {
+            return propose(quorum, &Step::One(update)).is_ok();
+        }
+        while let Some((ticket, change)) = self.waiting.pop_front() {
+            if is_done(&change, &status) {
+                answers.push((ticket, Ok(Answer::Members)));
+                continue;
+            }
+            match self.begin_asked(quorum, &status, (ticket, change)) {
+                Ok(needs_turn) => return needs_turn,
+                Err(refused) => answers.push((ticket, Err(refused))),
+            }
+        }
+        self.begin_chosen(quorum, &status)
+    }
+
+    /// Proposes a change that somebody asked for, or what must precede it. Returns whether the quorum must make a turn,
+    /// or the reason why the change is refused.
+    fn begin_asked(&mut self, quorum: &mut Quorum, status: &Status, asked: (Ticket, Change)) -> Result<bool, Refused> {
+        if let Some(old) = replaced(&asked.1, status) {
+            self.waiting.push_front(asked);
+            return Ok(propose(quorum, &Step::One(old)).is_ok());
+        }
+        let step = Step::One(asked.1.clone());
+        if changes_voters(&asked.1, status) {
+            let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
+            match self.call_roll(quorum, &step, objection.is_none()) {
+                RollCall::Passed => {}
+                RollCall::Failed => return Err(Refused::NotCommitted(objection.unwrap_or_default())),
+                pending => {
+                    self.waiting.push_front(asked);
+                    return Ok(matches!(pending, RollCall::Begun));
+                }
+            }
+        }
+        propose(quorum, &step).map_err(|error| Refused::NotCommitted(error.to_string()))?;
+        self.in_progress = Some(asked);
+        Ok(true)
+    }
+
+    /// Proposes the change that the voters need although nobody asked for it. Returns whether the quorum must make a
+    /// turn.
+    fn begin_chosen(&mut self, quorum: &mut Quorum, status: &Status) -> bool {
+        self.heir.take_if(|(node, _)| status.learners.iter().all(|learner| learner.member.node != *node));
+        let Some(step) = self.choose(quorum, status, |id| !status.standing.silent.contains(&id)) else {
+            self.calling = None;
+            return false;
+        };
+        let is_confirmed = self.choose(quorum, status, |id| quorum.has_answered(id)).as_ref() == Some(&step);
+        match self.call_roll(quorum, &step, is_confirmed) {
+            RollCall::Begun => true,
+            RollCall::Waiting | RollCall::Failed => false,
+            RollCall::Passed => {
+                if let Step::One(Change::Remove(old)) = step {
+                    self.heir = Some((old.node, status.voters.len()));
+                }
+                propose(quorum, &step).is_ok()
+            }
+        }
+    }
+
+    fn choose(&self, quorum: &Quorum, status: &Status, is_present: impl Fn(MemberId) -> bool) -> Option<Step> {
+        status.learners.first()?;
+        let (voters, learners) = self.candidates(quorum, status, is_present);
+        let named = quorum.named_voters().len().max(self.heir.map_or(0, |(_, voters)| voters));
+        voter_selection::next(&voters, &learners, if planted::is(Bug::NamedVotersAreIgnored) { 0 } else { named })
+    }
+
+    /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
+    /// latest one.
+    fn call_roll(&mut self, quorum: &mut Quorum, step: &Step, is_confirmed: bool) -> RollCall {
+        if self.calling.as_ref() != Some(step) {
+            self.calling = Some(step.clone());
+            quorum.call_roll();
+            return RollCall::Begun;
+        }
+        if !is_confirmed && !quorum.is_roll_call_over() {
+            return RollCall::Waiting;
+        }
+        self.calling = None;
+        if is_confirmed { RollCall::Passed } else { RollCall::Failed }
+    }
+
+    /// Returns the voters and the learners, with the facts that decide on their votes.
+    fn candidates(
+        &self,
+        quorum: &Quorum,
+        status: &Status,
+        is_present: impl Fn(MemberId) -> bool,
+    ) -> (Vec<Candidate>, Vec<Candidate>) {
+        let image = quorum.image();
+        let candidate = |Replica { member, log_end, .. }: &Replica| {
+            let (node, versions) = (member.node, member.kraft_versions);
+            let broker = image.broker(node).filter(|_| !image.is_only_controller(node));
+            let is_current = log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX);
+            let is_stopping = broker.is_some_and(|broker| broker.in_controlled_shutdown);
+            Candidate {
+                member: member.clone(),
+                rack: broker.and_then(|broker| broker.rack.clone()).filter(|_| !planted::is(Bug::RacksAreIgnored)),
+                is_present: is_present(member.into()) || planted::is(Bug::SilentMembersGetVotes),
+                is_fit: is_current && versions.max_supported_version > 0 && !is_stopping,
+                is_current,
+                is_named: quorum.named_voters().contains(&node) || self.heir.is_some_and(|(heir, _)| heir == node),
+                is_movable: versions.min_supported_version == 0 && status.leader != Some(node),
+                can_exchange: image.is_self_healing(node),
+            }
+        };
+        (status.voters.iter().map(candidate).collect(), status.learners.iter().map(candidate).collect())
+    }
+
+    /// Refuses all changes, because this controller isn't the active one.
+    pub fn give_up(&mut self, answers: &mut Answers) {
+        (self.calling, self.heir) = (None, None);
+        let tickets = self.in_progress.take().into_iter().chain(self.waiting.drain(..));
+        answers.extend(tickets.map(|(ticket, _)| (ticket, Err(Refused::NotController))));
+    }
+}
+
+fn propose(quorum: &mut Quorum, step: &Step) -> Result<(), ChangeError> {
+    match step {
+        Step::One(change) => {
+            quorum.change(change)?;
+            tracing::info!(member = %change.member(), "changes the members of the metadata quorum");
+        }
+        Step::Exchange { promoted, demoted } => {
+            quorum.exchange(promoted, demoted)?;
+            let nodes = |members: &[MemberId]| members.iter().map(|member| member.node.0).collect::<Vec<_>>();
+            tracing::info!(
+                promoted = ?nodes(promoted),
+                demoted = ?nodes(demoted),
+                "changes the voters of the metadata quorum"
+            );
+        }
+    }
+    Ok(())
+}
+
+fn find(replicas: &[Replica], id: MemberId) -> Option<&Voter> {
+    replicas.iter().map(|replica| &replica.member).find(|member| MemberId::from(*member) == id)
+}
+
+/// Returns whether the quorum's members are as `change` wants them.
+fn is_done(change: &Change, status: &Status) -> bool {
+    let (voter, learner) = (find(&status.voters, change.member()), find(&status.learners, change.member()));
+    match change {
+        Change::AddVoter(_) => voter.is_some(),
+        Change::AddLearner(_) => voter.or(learner).is_some(),
+        Change::Demote(_) => learner.is_some(),
+        Change::Remove(_) => voter.or(learner).is_none(),
+        Change::Update(member) => voter.or(learner).is_none_or(|known| known == member),
+    }
+}
+
+fn changes_voters(change: &Change, status: &Status) -> bool {
+    match change {
+        Change::AddVoter(_) => true,
+        Change::Demote(_) | Change::Remove(_) => find(&status.voters, change.member()).is_some(),
+        Change::AddLearner(_) | Change::Update(_) => false,
+    }
+}
+
+/// Returns the reason why a change of the voters that somebody asked for would stop the quorum; `None` if it wouldn't.
+fn objection(change: &Change, (voters, learners): &(Vec<Candidate>, Vec<Candidate>)) -> Option<String> {
+    let id = change.member();
+    let new = learners.iter().find(|learner| learner.id() == id && learner.is_present);
+    if matches!(change, Change::AddVoter(_)) && new.is_none() {
+        return Some(format!("node {} doesn't answer, so it gets no vote: start it first", id.node));
+    }
+    let after = || voters.iter().filter(|voter| voter.id() != id).chain(new);
+    let absent: Vec<String> =
+        after().filter(|voter| !voter.is_present).map(|voter| voter.member.node.to_string()).collect();
+    (!absent.is_empty() && !voter_selection::has_majority(after())).then(|| {
+        format!("no majority of the controllers would be left: first start or remove node {}", absent.join(" and "))
+    })
+}
+
+/// Returns the change that stores the new addresses of the leader, or of a member that has answered from them; `None`
+/// if the quorum has all addresses.
+fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
+    let own = quorum.member();
+    let mut members = std::iter::once(&own).chain(&status.standing.moved);
+    members.find_map(|member| {
+        let id = MemberId::from(member);
+        let known = find(&status.voters, id).or_else(|| find(&status.learners, id))?;
+        (known.endpoints != member.endpoints && quorum.has_answered(id))
+            .then(|| Change::Update(Voter { endpoints: member.endpoints.clone(), ..known.clone() }))
+    })
+}
+
+/// Returns the removal of the learner that the new member in `change` replaces: the same node with the directory that it lost.
+fn replaced(change: &Change, status: &Status) -> Option<Change> {
+    let Change::AddLearner(new) = change else { return None };
+    let old =
+        status.learners.iter().find(|old| old.member.node == new.node && old.member.directory != new.directory)?;
+    Some(Change::Remove(MemberId::from(&old.member)))
+}

@@ -1,0 +1,359 @@
+//! Keeps the newest [`ENTRIES_MAX`] events of each group with their causes in memory.
+//!
+//! Kafka's protocol has no request for these events; `ottla group explain` shows them.
+
+mod display;
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use record::Timestamp;
+
+/// The maximum number of events in the history of a group.
+pub const ENTRIES_MAX: usize = 256;
+/// The number of events about the course of rebalances, such as joins and assignments, that a full history keeps. If a full
+/// history has more of them, a new event replaces the oldest of these, otherwise the oldest event of all.
+pub const DETAILS_KEPT: usize = 64;
+/// The maximum number of groups whose events one shard keeps. A new group replaces the one whose newest event is the oldest.
+pub const GROUPS_MAX: usize = 1_000;
+
+/// The maximum length in bytes of a text from a client in the history; the rest is cut off.
+pub const TEXT_BYTES_MAX: usize = 255;
+
+/// An event in the history of a group, with its time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistoryEntry {
+    /// The wall-clock time at which the event happened.
+    pub at: Timestamp,
+    /// The change in the group, or the refused request.
+    pub event: Event,
+}
+
+/// A change in a group, or a refused request, as the group's history shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// A member joined the group, or a static member rejoined with a new id.
+    Joined {
+        /// The id of the member that joined.
+        member: Arc<str>,
+        /// The `group.instance.id` in the configuration of a static member; `None` for a dynamic member.
+        instance: Option<Arc<str>>,
+        /// The `client.id` in the configuration of the member.
+        client_id: Arc<str>,
+        /// The IP address of the member, with a slash in front, as in `/10.0.0.7`.
+        client_host: Arc<str>,
+        /// The reason that the member gave for joining (KIP-800); empty if unknown.
+        reason: Box<str>,
+    },
+    /// A member left its group or was removed.
+    Left {
+        /// The id of the member that left or was removed.
+        member: Arc<str>,
+        /// The reason why the member is no longer in the group.
+        cause: Departure,
+    },
+    /// A rebalance of a classic group began.
+    RebalanceBegan {
+        /// The event that caused the rebalance.
+        cause: RebalanceCause,
+    },
+    /// All members of a classic group joined, and a new generation began.
+    Generation {
+        /// The number of the new generation.
+        generation: i32,
+        /// The number of members in the new generation.
+        members: usize,
+        /// The id of the member that computes the assignments.
+        leader: Arc<str>,
+        /// The time that the members took to join, from the beginning of the rebalance to the new generation.
+        joining: Duration,
+    },
+    /// The coordinator received an assignment from the leader, or computed a target assignment.
+    Assigned {
+        /// The generation or group epoch that the assignment is for.
+        generation: i32,
+        /// The time that the leader of a classic group took to send the assignment; 0 if the coordinator computed it.
+        assigning: Duration,
+    },
+    /// The epoch of a consumer group rose (KIP-848).
+    Epoch {
+        /// The new group epoch, for which the coordinator computes a new assignment.
+        epoch: i32,
+        /// The event that caused the new group epoch.
+        cause: RebalanceCause,
+    },
+    /// All members of a consumer group have got the partitions of the target assignment.
+    Reconciled {
+        /// The group epoch of the target assignment that the members reached.
+        epoch: i32,
+        /// The number of members in the group.
+        members: usize,
+        /// The time that the members took to reach the target assignment.
+        reconciling: Duration,
+    },
+    /// The coordinator refused the request of a member because of its outdated generation or member epoch.
+    Fenced {
+        /// The id of the member whose request was refused.
+        member: Arc<str>,
+        /// The generation or member epoch in the refused request.
+        epoch: i32,
+    },
+    /// The group changed its protocol from classic to consumer or back (KIP-848).
+    Converted {
+        /// The new protocol of the group: `classic` or `consumer`.
+        to: &'static str,
+    },
+}
+
+/// The reason why a member is no longer in its group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Departure {
+    /// The member left by itself; the field has its reason (KIP-800), which may be empty.
+    Left(Box<str>),
+    /// An operator or the coordinator removed the member; the field has the reason, which may be empty.
+    Removed(Box<str>),
+    /// The member sent no heartbeat within its session timeout, which is in the field.
+    SessionTimeout(Duration),
+    /// The member did not rejoin within the rebalance timeout, which is in the field.
+    RebalanceTimeout(Duration),
+    /// The member did not give up partitions within its rebalance timeout, which is in the field.
+    RevocationTimeout(Duration),
+    /// The member did not request its assignment by SyncGroup within the rebalance timeout, which is in the field.
+    SyncTimeout(Duration),
+    /// Another client joined with the same `group.instance.id` and took over the member's place.
+    Replaced,
+}
+
+/// The event that caused a rebalance of a classic group or a new epoch of a consumer group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RebalanceCause {
+    /// A member joined; the field has its id.
+    Joined(Arc<str>),
+    /// A member left or was removed; the field has its id.
+    Left(Arc<str>),
+    /// A member rejoined with another subscription, or the leader rejoined; the field has its id.
+    Changed(Arc<str>),
+    /// Partitions or other properties of subscribed topics changed.
+    Topics,
+    /// A regular expression in a subscription matches other topics than before.
+    Regex,
+    /// The leader's assignment did not fit in a record and was dropped.
+    AssignmentLost,
+}
+
+/// The recent events of all groups in a shard, which is one partition of `__consumer_offsets`.
+#[derive(Debug, Default)]
+pub struct History {
+    groups: HashMap<Arc<str>, GroupHistory>,
+    /// The names of the groups, sorted by the time of their newest event.
+    by_age: BTreeMap<LastNoted, Arc<str>>,
+    /// The number of events that were added to the shard's histories so far, removed ones included.
+    noted: u64,
+}
+
+/// The time of a group's newest event, and the event's number in the shard, which orders events of the same time.
+type LastNoted = (Timestamp, u64);
+
+#[derive(Debug)]
+struct GroupHistory {
+    entries: VecDeque<HistoryEntry>,
+    /// The number of this group's events that describe the course of a rebalance, such as joins, rather than its cause.
+    details: usize,
+    newest: LastNoted,
+}
+
+impl GroupHistory {
+    fn push(&mut self, entry: HistoryEntry) {
+        if self.entries.len() >= ENTRIES_MAX {
+            let oldest_detail = || self.entries.iter().position(|entry| entry.event.is_detail());
+            let goes = if self.details >= DETAILS_KEPT { oldest_detail() } else { None };
+            let gone = self.entries.remove(goes.unwrap_or(0));
+            self.details -= usize::from(gone.is_some_and(|gone| gone.event.is_detail()));
+        }
+        self.details += usize::from(entry.event.is_detail());
+        self.entries.push_back(entry);
+    }
+}
+
+impl History {
+    /// Adds an event to the history of a group. Texts from clients are cut to [`TEXT_BYTES_MAX`] bytes.
+    pub fn note(&mut self, group: &Arc<str>, at: Timestamp, mut event: Event) {
+        event.shorten();
+        if !self.groups.contains_key(group) && self.groups.len() >= GROUPS_MAX {
+            self.remove_least_recent();
+        }
+        self.noted += 1;
+        let newest = (at, self.noted);
+        let history = self.groups.entry(Arc::clone(group));
+        let history = history.or_insert_with(|| GroupHistory { entries: VecDeque::new(), details: 0, newest });
+        self.by_age.remove(&history.newest);
+        self.by_age.insert(newest, Arc::clone(group));
+        history.newest = newest;
+        history.push(HistoryEntry { at, event });
+    }
+
+    /// Returns the events in the history of a group, the oldest first.
+    pub fn of(&self, group: &str) -> impl Iterator<Item = &HistoryEntry> {
+        self.groups.get(group).into_iter().flat_map(|history| &history.entries)
+    }
+
+    fn remove_least_recent(&mut self) {
+        if let Some((_, stalest)) = self.by_age.pop_first() {
+            self.groups.remove(&stalest);
+        }
+    }
+}
+
+impl Event {
+    /// Returns whether the event describes the course of a rebalance, such as a join or an assignment, rather than its cause.
+    fn is_detail(&self) -> bool {
+        match self {
+            Event::Joined { .. } | Event::Assigned { .. } | Event::Reconciled { .. } | Event::Fenced { .. } => true,
+            Event::Left { .. }
+            | Event::RebalanceBegan { .. }
+            | Event::Generation { .. }
+            | Event::Epoch { .. }
+            | Event::Converted { .. } => false,
+        }
+    }
+
+    /// Cuts the texts in the event that clients chose to [`TEXT_BYTES_MAX`] bytes. Member ids are among them, because they begin
+    /// with such a text.
+    fn shorten(&mut self) {
+        match self {
+            Event::Joined { member, instance, client_id, client_host, reason } => {
+                [member, client_id, client_host].into_iter().chain(instance).for_each(shorten);
+                if let Some(kept) = too_long(reason) {
+                    *reason = kept.into();
+                }
+            }
+            Event::Left { member, cause } => {
+                shorten(member);
+                if let Departure::Left(reason) | Departure::Removed(reason) = cause
+                    && let Some(kept) = too_long(reason)
+                {
+                    *reason = kept.into();
+                }
+            }
+            Event::RebalanceBegan { cause } | Event::Epoch { cause, .. } => cause.shorten(),
+            Event::Generation { leader: member, .. } | Event::Fenced { member, .. } => shorten(member),
+            Event::Assigned { .. } | Event::Reconciled { .. } | Event::Converted { .. } => {}
+        }
+    }
+}
+
+impl RebalanceCause {
+    fn shorten(&mut self) {
+        match self {
+            RebalanceCause::Joined(member) | RebalanceCause::Left(member) | RebalanceCause::Changed(member) => {
+                shorten(member);
+            }
+            RebalanceCause::Topics | RebalanceCause::Regex | RebalanceCause::AssignmentLost => {}
+        }
+    }
+}
+
+/// Cuts a text to [`TEXT_BYTES_MAX`] bytes if it is longer. A shorter text is not copied.
+fn shorten(text: &mut Arc<str>) {
+    if let Some(kept) = too_long(text) {
+        *text = kept.into();
+    }
+}
+
+/// Returns the beginning of a text that is longer than [`TEXT_BYTES_MAX`] bytes, cut between two characters; `None` for other
+/// texts.
+fn too_long(text: &str) -> Option<&str> {
+    (text.len() > TEXT_BYTES_MAX).then(|| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn left(member: &str) -> Event {
+        Event::Left { member: member.into(), cause: Departure::Replaced }
+    }
+
+    #[test]
+    fn the_newest_events_of_each_group_are_kept() {
+        let mut history = History::default();
+        let group: Arc<str> = "g".into();
+        for number in 0..ENTRIES_MAX + 10 {
+            history.note(&group, Timestamp(number as i64), left(&number.to_string()));
+        }
+        let times: Vec<i64> = history.of("g").map(|entry| entry.at.0).collect();
+        assert_eq!((times.len(), times[0], times[ENTRIES_MAX - 1]), (ENTRIES_MAX, 10, ENTRIES_MAX as i64 + 9));
+    }
+
+    #[test]
+    fn details_go_before_causes() {
+        let fenced = |number: i32| Event::Fenced { member: "m".into(), epoch: number };
+        // Columns: number of causes, number of details after them, and how many of each remain.
+        let cases = [(10, 1_000, 10, 246), (250, 1_000, 192, 64), (1_000, 10, 246, 10), (1_000, 0, 256, 0)];
+        for (causes, details, causes_kept, details_kept) in cases {
+            let mut history = History::default();
+            let events = (0..causes).map(|_| left("m")).chain((0..details).map(fenced));
+            (0..).zip(events).for_each(|(at, event)| history.note(&"g".into(), Timestamp(at), event));
+            let details_there = history.of("g").filter(|entry| entry.event.is_detail()).count();
+            assert_eq!((history.of("g").count() - details_there, details_there), (causes_kept, details_kept));
+            assert!(history.of("g").is_sorted_by_key(|entry| entry.at));
+            if details > 0 {
+                assert_eq!(history.of("g").last().map(|entry| &entry.event), Some(&fenced(details - 1)));
+            }
+        }
+    }
+
+    #[test]
+    fn the_group_without_recent_events_is_removed_first() {
+        let mut history = History::default();
+        for number in 0..=GROUPS_MAX {
+            history.note(&number.to_string().into(), Timestamp(number as i64), left("m"));
+        }
+        assert_eq!(history.of("0").count(), 0);
+        assert_eq!(history.of("1").count(), 1);
+        assert_eq!((history.groups.len(), history.by_age.len()), (GROUPS_MAX, GROUPS_MAX));
+    }
+
+    #[test]
+    fn a_new_event_keeps_a_group_in_the_history() {
+        let mut history = History::default();
+        for number in 0..GROUPS_MAX {
+            history.note(&number.to_string().into(), Timestamp(7), left("m"));
+        }
+        history.note(&"0".into(), Timestamp(7), left("n"));
+        for group in ["new", "newer"] {
+            history.note(&group.into(), Timestamp(7), left("m"));
+        }
+        let known = ["0", "1", "2", "3"].map(|group| history.of(group).count());
+        assert_eq!(known, [2, 0, 0, 1]);
+        assert_eq!((history.groups.len(), history.by_age.len()), (GROUPS_MAX, GROUPS_MAX));
+    }
+
+    #[test]
+    fn texts_of_clients_are_cut_between_two_characters() {
+        for (text, kept) in [("x".repeat(255), 255), ("x".repeat(32_767), 255), ("ä".repeat(16_000), 254)] {
+            let member: Arc<str> = text.as_str().into();
+            let events = [
+                Event::Joined {
+                    member: Arc::clone(&member),
+                    instance: Some(Arc::clone(&member)),
+                    client_id: Arc::clone(&member),
+                    client_host: Arc::clone(&member),
+                    reason: text.as_str().into(),
+                },
+                Event::Left { member: Arc::clone(&member), cause: Departure::Left(text.as_str().into()) },
+                Event::Left { member: Arc::clone(&member), cause: Departure::Removed(text.as_str().into()) },
+                Event::RebalanceBegan { cause: RebalanceCause::Joined(Arc::clone(&member)) },
+                Event::Epoch { epoch: 1, cause: RebalanceCause::Left(Arc::clone(&member)) },
+                Event::Fenced { member: Arc::clone(&member), epoch: 1 },
+            ];
+            let mut history = History::default();
+            events.into_iter().for_each(|event| history.note(&"g".into(), Timestamp(1), event));
+            let told = history.of("g").map(|entry| format!("{:?}", entry.event));
+            let letter = text.chars().next().unwrap();
+            let letters = |told: &str| told.split(|c| c != letter).map(str::len).max().unwrap();
+            assert!(told.map(|told| letters(&told)).all(|longest| longest == kept), "{kept}");
+        }
+    }
+}

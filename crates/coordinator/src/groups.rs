@@ -1,0 +1,10 @@
+//! The state of groups and their offsets in memory. The modules `classic`, `consumer` and `offsets` change it.
+
+pub(crate) mod classic_group;
+pub(crate) mod classic_members;
+pub(crate) mod classic_subscription;
+pub(crate) mod committed_offsets;
+pub(crate) mod consumer_group;
+pub(crate) mod consumer_group_error;
+pub(crate) mod consumer_member;
+pub(crate) mod pending_offsets;

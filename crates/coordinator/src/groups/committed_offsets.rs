@@ -1,0 +1,162 @@
+//! The committed offsets of all groups of a shard in memory.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use record::TopicId;
+
+use super::pending_offsets::PendingOffsets;
+use crate::records::OffsetCommit;
+use crate::runtime::steady_clock::SteadyClock;
+use crate::runtime::step::Now;
+
+/// The committed offsets of one group, by topic name and partition number.
+pub(crate) type GroupOffsets = BTreeMap<Arc<str>, BTreeMap<i32, OffsetCommit>>;
+
+/// The committed offsets of all groups of a shard. Groups and topics without offsets have no entry.
+#[derive(Debug, Default)]
+pub(crate) struct Offsets {
+    /// The committed offsets by group name, for each group that has any.
+    pub(crate) groups: BTreeMap<Arc<str>, GroupOffsets>,
+    /// The empty string, shared by all committed offsets without a text of the client.
+    no_metadata: Arc<str>,
+    /// The clock by which offsets expire.
+    clock: SteadyClock,
+    /// The group and topic with which the removal of expired offsets continues; `None` between two scans.
+    pub(crate) expiry_from: Option<ExpiryCursor>,
+    /// The deleted topics whose committed offsets still have to be removed.
+    pub(crate) deleted: DeletedTopics,
+    /// The offsets that open transactions will commit.
+    pub(crate) pending: PendingOffsets,
+}
+
+impl Offsets {
+    /// Returns the committed offsets of a group, or `None` if it has none.
+    pub(crate) fn of(&self, group: &str) -> Option<&GroupOffsets> {
+        self.groups.get(group)
+    }
+
+    /// Returns the offset that a group has committed for one partition; `None` if there is none.
+    pub(crate) fn offset(&self, group: &str, topic: &str, partition: i32) -> Option<&OffsetCommit> {
+        self.groups.get(group)?.get(topic)?.get(&partition)
+    }
+
+    /// Returns the empty string that all committed offsets without a text of the client share.
+    pub(crate) fn no_metadata(&self) -> &Arc<str> {
+        &self.no_metadata
+    }
+
+    /// Stores the committed offset of one partition, and replaces the previous one.
+    pub(crate) fn put(&mut self, group: &Arc<str>, topic: &Arc<str>, partition: i32, commit: &OffsetCommit) {
+        let mut commit = commit.clone();
+        if commit.metadata.is_empty() {
+            commit.metadata = Arc::clone(&self.no_metadata);
+        }
+        // All commits share the names of the first one.
+        let topics = entry(&mut self.groups, group);
+        entry(topics, topic).insert(partition, commit);
+    }
+
+    /// Removes the committed offset of one partition.
+    pub(crate) fn remove(&mut self, group: &str, topic: &str, partition: i32) {
+        let Some(topics) = self.groups.get_mut(group) else { return };
+        let Some(partitions) = topics.get_mut(topic) else { return };
+        partitions.remove(&partition);
+        if partitions.is_empty() {
+            topics.remove(topic);
+        }
+        if topics.is_empty() {
+            self.groups.remove(group);
+        }
+    }
+
+    /// Starts the clock by which offsets expire, because the shard was loaded from its log.
+    pub(crate) fn loaded(&mut self, now: Now) {
+        self.clock.start(now);
+    }
+
+    /// Returns the time by which offsets expire, in milliseconds since 1970.
+    pub(crate) fn expiry_clock(&self, now: Now) -> i64 {
+        self.clock.read(now)
+    }
+}
+
+/// The group and the topic that a scan for expired offsets has reached.
+#[derive(Clone, Debug)]
+pub(crate) struct ExpiryCursor {
+    pub(crate) group: Arc<str>,
+    /// The topic with which the scan of the group continues; `None` for the group's first topic.
+    pub(crate) topic: Option<Arc<str>>,
+}
+
+/// Deleted topics whose committed offsets still have to be removed from all groups.
+#[derive(Debug, Default)]
+pub(crate) struct DeletedTopics {
+    /// The names and ids of the deleted topics whose offsets the current scan removes.
+    pub(crate) current: BTreeMap<Arc<str>, Vec<TopicId>>,
+    /// The group with which the current scan continues; `None` for the first group.
+    pub(crate) resume_from: Option<Arc<str>>,
+    /// The deleted topics whose offsets the next scan removes.
+    pub(crate) next: Vec<(Arc<str>, TopicId)>,
+}
+
+impl Offsets {
+    /// Returns the group, topic and partition of the pending offsets that belong to the topics of the current scan. Omits
+    /// a partition that also has an offset of a newer topic with the same name, because a tombstone would remove both.
+    pub(crate) fn pending_of_deleted(&self) -> Vec<(Arc<str>, Arc<str>, i32)> {
+        let is_gone = |(group, topic, partition): &(&Arc<str>, &Arc<str>, i32)| {
+            let mut all = self.pending.of(group, topic, *partition).chain(self.offset(group, topic, *partition));
+            self.deleted.current.get(*topic).is_some_and(|ids| all.all(|commit| is_of(commit, ids)))
+        };
+        let gone = self.pending.partitions().filter(is_gone);
+        gone.map(|(group, topic, partition)| (Arc::clone(group), Arc::clone(topic), partition)).collect()
+    }
+}
+
+impl DeletedTopics {
+    /// Returns the group, topic and partition of up to `room` committed offsets of deleted topics, which the caller then removes.
+    /// Fewer than `room` mean that all groups were searched.
+    pub(crate) fn take_offsets(
+        &mut self,
+        groups: &BTreeMap<Arc<str>, GroupOffsets>,
+        pending: &PendingOffsets,
+        room: usize,
+    ) -> Vec<(Arc<str>, Arc<str>, i32)> {
+        let mut gone = Vec::new();
+        let from = self.resume_from.take();
+        let from = (from.as_deref().map_or(Bound::Unbounded, Bound::Included), Bound::Unbounded);
+        for (group, offsets) in groups.range::<str, _>(from) {
+            let mut add = |topic: &Arc<str>, ids: &[TopicId], partitions: &BTreeMap<i32, OffsetCommit>| {
+                // The tombstone would also remove what a transaction holds for a newer topic with the same name.
+                let is_gone = |(partition, commit): &(&i32, &OffsetCommit)| {
+                    is_of(commit, ids) && pending.of(group, topic, **partition).all(|held| is_of(held, ids))
+                };
+                let of_topic = partitions.iter().filter(is_gone).take(room - gone.len());
+                gone.extend(of_topic.map(|(partition, _)| (Arc::clone(group), Arc::clone(topic), *partition)));
+            };
+            if offsets.len() < self.current.len() {
+                let both = offsets.iter().filter_map(|(topic, of)| Some((topic, self.current.get(topic)?, of)));
+                both.for_each(|(topic, ids, partitions)| add(topic, ids, partitions));
+            } else {
+                let both = self.current.iter().filter_map(|(topic, ids)| Some((topic, ids, offsets.get(topic)?)));
+                both.for_each(|(topic, ids, partitions)| add(topic, ids, partitions));
+            }
+            if gone.len() >= room {
+                self.resume_from = Some(Arc::clone(group));
+                return gone;
+            }
+        }
+        self.current.clear();
+        gone
+    }
+}
+
+/// Returns whether an offset belongs to one of the topics with these ids. Old records have no id, and count for each.
+fn is_of(commit: &OffsetCommit, ids: &[TopicId]) -> bool {
+    commit.topic_id == TopicId::ZERO || ids.contains(&commit.topic_id)
+}
+
+fn entry<'m, T: Default>(map: &'m mut BTreeMap<Arc<str>, T>, key: &Arc<str>) -> &'m mut T {
+    map.entry(Arc::clone(key)).or_default()
+}

@@ -1,0 +1,147 @@
+//! Returns properties of groups that decide whether offsets may be committed, fetched, deleted or expire.
+
+use std::sync::Arc;
+
+use metadata::Image;
+use wire::ErrorCode;
+use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopic};
+
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::shard::Group;
+use crate::{Record, Shard, Step};
+
+/// The time from which the committed offsets of a group expire (KIP-211).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ExpiryRule {
+    /// The group's offsets do not expire, because its members will need them.
+    Never,
+    /// A committed offset expires when the retention time has passed since its commit, unless a member subscribes to the topic.
+    SinceCommit,
+    /// All committed offsets expire when the retention time has passed since the group became empty, at the given time in
+    /// milliseconds since 1970.
+    SinceEmpty(i64),
+}
+
+impl Group {
+    pub(super) fn state_name(&self) -> &'static str {
+        match self {
+            Group::Classic(group) => group.state_name(),
+            Group::Consumer(group) => group.state_name(),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        match self {
+            Group::Classic(group) => group.is_empty(),
+            Group::Consumer(group) => group.is_empty(),
+        }
+    }
+
+    pub(super) fn is_subscribed_to(&self, topic: &str) -> bool {
+        match self {
+            Group::Classic(group) => group.is_subscribed_to(topic),
+            Group::Consumer(group) => group.is_subscribed_to(topic),
+        }
+    }
+
+    /// Returns the type of the group, `classic` or `consumer`, for ListGroups responses.
+    pub(super) fn type_name(&self) -> &'static str {
+        match self {
+            Group::Classic(_) => "classic",
+            Group::Consumer(_) => "consumer",
+        }
+    }
+
+    /// Returns the protocol type of the group, such as `consumer`; empty for a group that only stores offsets.
+    pub(super) fn protocol_type(&self) -> &str {
+        match self {
+            Group::Classic(group) => group.protocol_type().map_or("", |protocol_type| protocol_type),
+            Group::Consumer(_) => "consumer",
+        }
+    }
+
+    /// Returns whether the topics that the members subscribe to are known. Only then can the offsets of other topics be removed.
+    pub(super) fn has_known_subscriptions(&self) -> bool {
+        self.protocol_type() == "consumer"
+    }
+
+    pub(super) fn expiry(&self) -> ExpiryRule {
+        match self {
+            Group::Consumer(_) => ExpiryRule::SinceCommit,
+            Group::Classic(group) if group.protocol_type().is_none() => ExpiryRule::SinceCommit,
+            Group::Classic(group) if group.is_empty() => {
+                group.current_state_timestamp().map_or(ExpiryRule::SinceCommit, ExpiryRule::SinceEmpty)
+            }
+            Group::Classic(_) if self.state_name() == "Stable" && self.has_known_subscriptions() => {
+                ExpiryRule::SinceCommit
+            }
+            Group::Classic(_) => ExpiryRule::Never,
+        }
+    }
+
+    pub(super) fn validate_offset_fetch(&self, member: Option<(&str, i32)>) -> Result<(), ErrorCode> {
+        match (self, member) {
+            (Group::Consumer(group), Some((member_id, epoch))) => group.validate_offset_fetch(member_id, epoch),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the tombstones that remove the group from `__consumer_offsets`, without those of its offsets.
+    pub(super) fn tombstones(&self, name: &Arc<str>) -> Vec<Record> {
+        match self {
+            Group::Classic(_) => vec![Record::GroupMetadata { group: Arc::clone(name), value: None }],
+            Group::Consumer(group) => group.tombstones(name),
+        }
+    }
+}
+
+impl Shard {
+    /// Checks that the sender of an OffsetCommit request may commit offsets. Returns the name of the group, shared if the group
+    /// exists.
+    pub(super) fn validate_offset_commit(
+        &mut self,
+        step: &mut Step<'_>,
+        version: i16,
+        request: &OffsetCommitRequest<'_>,
+    ) -> Result<Arc<str>, ErrorCode> {
+        let (member, generation) = (request.member_id, request.generation_id_or_member_epoch);
+        let Some((name, group)) = self.groups.get_key_value(request.group_id) else {
+            return match generation {
+                // Clients without group management can store offsets under any name.
+                ..0 => Ok(request.group_id.into()),
+                _ if version >= 9 => Err(ErrorCode::GROUP_ID_NOT_FOUND),
+                _ => Err(ErrorCode::ILLEGAL_GENERATION),
+            };
+        };
+        let name = Arc::clone(name);
+        match group {
+            Group::Classic(_) => {
+                self.validate_classic_commit(step, &name, member, request.group_instance_id, generation)?
+            }
+            Group::Consumer(group) => validate_in_consumer_group(group, step.image, version, request)?,
+        }
+        Ok(name)
+    }
+}
+
+/// Checks that the sender of an OffsetCommit request may commit offsets in a consumer group. A member that does not know its new
+/// epoch yet may commit in an earlier one if it has owned all partitions of the request since then (KIP-1251).
+fn validate_in_consumer_group(
+    group: &ConsumerGroup,
+    image: &Image,
+    version: i16,
+    request: &OffsetCommitRequest<'_>,
+) -> Result<(), ErrorCode> {
+    let (member, epoch) = (request.member_id, request.generation_id_or_member_epoch);
+    let accepts = |topic: OffsetCommitRequestTopic<'_>| {
+        let id = super::commit::topic_id_of(image, &topic);
+        let mut partitions = topic.partitions.iter();
+        partitions.all(|partition| group.accepts_older_commit(member, epoch, id, partition.partition_index))
+    };
+    match group.validate_offset_commit(member, epoch, version) {
+        Err(ErrorCode::STALE_MEMBER_EPOCH | ErrorCode::ILLEGAL_GENERATION) if request.topics.iter().all(accepts) => {
+            Ok(())
+        }
+        result => result,
+    }
+}

@@ -1,0 +1,71 @@
+//! The input of one call to a shard, and the records and responses that result from the call.
+
+use std::time::Duration;
+
+use metadata::Image;
+use record::{Timestamp, Uuid};
+
+use super::producer_identity::ProducerIdentity;
+use crate::{Record, Response, Ticket};
+
+/// The current time by the wall clock and by the monotonic clock.
+#[derive(Clone, Copy, Debug)]
+pub struct Now {
+    /// The wall-clock time, for timestamps in records. It may jump forward or backward.
+    pub wall: Timestamp,
+    /// The time since an arbitrary start, for timeouts. It never decreases.
+    pub monotonic: Duration,
+}
+
+/// The input of one call to a [`crate::Shard`]. Collects the records and responses that result from the call.
+pub struct Step<'s, R = Record, A = Response> {
+    /// The time at which the shard is called.
+    pub now: Now,
+    /// The cluster metadata, from which the shard reads topics and configs.
+    pub image: &'s Image,
+    /// A random id for a new member. One call to a shard needs at most one.
+    pub fresh_id: Uuid,
+    records: Vec<R>,
+    responses: Vec<(Ticket, A)>,
+    /// The producer in whose transaction the records are written; `None` if they count at once.
+    transaction: Option<ProducerIdentity>,
+}
+
+impl<'s, R, A> Step<'s, R, A> {
+    /// Creates a step without records and responses, as the input of one call to a shard.
+    pub fn new(now: Now, image: &'s Image, fresh_id: Uuid) -> Step<'s, R, A> {
+        Step { now, image, fresh_id, records: Vec::new(), responses: Vec::new(), transaction: None }
+    }
+
+    /// Adds a record to those that the caller appends to the log. The record must already have been applied to the state.
+    pub fn write(&mut self, record: R) {
+        self.records.push(record);
+    }
+
+    /// Adds the response to a request, the present one or a parked one. The caller sends the response when the records of this
+    /// call to the shard are committed.
+    pub fn respond(&mut self, ticket: Ticket, response: A) {
+        self.responses.push((ticket, response));
+    }
+
+    /// Lets all records of the step count only when the transaction of a producer is committed.
+    pub fn in_transaction(&mut self, producer: ProducerIdentity) {
+        self.transaction = Some(producer);
+    }
+
+    /// Returns the producer in whose transaction the records are written; `None` if they count at once.
+    pub fn transaction(&self) -> Option<ProducerIdentity> {
+        self.transaction
+    }
+
+    /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses, each with the
+    /// ticket of its request.
+    pub fn into_effects(self) -> (Vec<R>, Vec<(Ticket, A)>) {
+        (self.records, self.responses)
+    }
+
+    /// Returns the records that the call to the shard has written so far, which the caller will append to the log.
+    pub fn records(&self) -> &[R] {
+        &self.records
+    }
+}

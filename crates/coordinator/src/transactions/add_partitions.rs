@@ -1,0 +1,79 @@
+//! AddPartitionsToTxn: the partitions that belong to a transaction.
+
+use std::sync::Arc;
+
+use record::ProducerId;
+use wire::ErrorCode;
+
+use super::records::{Transaction, TransactionState};
+use super::state_transitions::EPOCH_MAX;
+use super::{ProducerIdentity, TransactionPartitions, TransactionStep, TransactionTimer, Transactions, after};
+
+/// The sender of a request in a transaction.
+#[derive(Clone, Copy, Debug)]
+pub struct TransactionSender<'r> {
+    /// The transactional id.
+    pub transactional_id: &'r str,
+    /// The id and epoch with which the producer writes.
+    pub producer: ProducerIdentity,
+    /// `true` if the producer uses version 2 of transactions, in which each has an epoch of its own (KIP-890).
+    pub has_own_epochs: bool,
+}
+
+impl Transactions {
+    /// Adds partitions to the transaction of a producer, which begins with the first ones.
+    ///
+    /// # Errors
+    /// CONCURRENT_TRANSACTIONS while the previous transaction ends, or the error code for an unknown or fenced producer.
+    pub fn add_partitions(
+        &mut self,
+        step: &mut TransactionStep<'_>,
+        sender: &TransactionSender<'_>,
+        partitions: &TransactionPartitions,
+    ) -> Result<(), ErrorCode> {
+        let (id, transaction) = self.known(sender.transactional_id)?;
+        if transaction.state.is_ending() {
+            return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
+        }
+        transaction.check_producer(sender.producer)?;
+        let is_open = transaction.state == TransactionState::Ongoing;
+        // The coordinator could not fence a transaction in this epoch.
+        if !is_open && transaction.epoch > EPOCH_MAX {
+            return Err(ErrorCode::PRODUCER_FENCED);
+        }
+        if is_open && transaction.has_all(partitions) {
+            return Ok(());
+        }
+        let (id, mut next) = (Arc::clone(id), transaction.clone());
+        if !is_open {
+            next.started_at = step.now.wall.0;
+            self.timers.set(TransactionTimer::Timeout(Arc::clone(&id)), after(step.now, next.timeout_ms));
+        }
+        for (topic, added) in partitions {
+            next.partitions.entry(Arc::clone(topic)).or_default().extend(added);
+        }
+        next.state = TransactionState::Ongoing;
+        next.previous_producer_id = next.producer_id;
+        next.next_producer_id = ProducerId::NONE;
+        next.has_own_epoch = sender.has_own_epochs;
+        self.write(step, &id, next);
+        Ok(())
+    }
+
+    /// Checks that a transaction is open, for brokers that got records of it. Whether it has a partition, its
+    /// [`Transaction::has_partition`] tells.
+    ///
+    /// # Errors
+    /// CONCURRENT_TRANSACTIONS while the transaction ends, or the error code for an unknown or fenced producer.
+    pub fn verify(&self, transactional_id: &str, producer: ProducerIdentity) -> Result<&Transaction, ErrorCode> {
+        let (_, transaction) = self.known(transactional_id)?;
+        transaction.check_producer(producer)?;
+        if transaction.state.is_ending() { Err(ErrorCode::CONCURRENT_TRANSACTIONS) } else { Ok(transaction) }
+    }
+}
+
+impl Transaction {
+    fn has_all(&self, partitions: &TransactionPartitions) -> bool {
+        partitions.iter().all(|(topic, wanted)| self.partitions.get(topic).is_some_and(|has| has.is_superset(wanted)))
+    }
+}

@@ -1,0 +1,280 @@
+//! Decides on the life of brokers: their registration, fencing, controlled stop and removal.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use record::{BrokerId, Uuid};
+
+use crate::decide::broker_epoch::check_epoch;
+use crate::decide::decision::Decision;
+use crate::decide::leadership::elections::Restart;
+use crate::decide::leadership::partition_change;
+use crate::decide::leadership::partition_change::{ReplicaDefaults, Rules};
+use crate::decide::leadership::{elections, eligible_leaders};
+use crate::records::{
+    BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
+};
+use crate::{Broker, ConfigResource, Image, Record, Refusal, directory};
+
+/// A request to register a broker that has started.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RegisterBroker {
+    /// The id of the broker that registers.
+    pub id: BrokerId,
+    /// The id of the cluster to which the broker belongs.
+    pub cluster_id: Uuid,
+    /// A random id that the broker's process chose at its start, by which a restart is noticed.
+    pub incarnation: Uuid,
+    /// The listeners of the broker, with the addresses that clients and other nodes connect to.
+    pub endpoints: Vec<Endpoint>,
+    /// The features that the broker supports, with their levels.
+    pub features: Vec<FeatureRange>,
+    /// The ids of the broker's working log directories (KIP-858).
+    pub log_dirs: Vec<Uuid>,
+    /// The epoch of the broker's last registration if its last process stopped in order; otherwise -1 (KIP-966).
+    pub previous_epoch: i64,
+    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise -1.
+    pub continued_epoch: i64,
+    /// The rack of the broker (`broker.rack`); `None` if not configured.
+    pub rack: Option<Arc<str>>,
+    /// `true` if the process that registered the broker id before has ended: its session has expired, or it had locked the
+    /// directories that this process has now.
+    pub previous_is_gone: bool,
+    /// `true` if another node of the cluster, which is only a controller, has the id.
+    pub is_other_controller: bool,
+}
+
+/// The epoch of a broker's registration, which rises with each one. Requests with an earlier epoch are refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BrokerEpoch(pub i64);
+
+/// A request to permit a broker that has caught up to lead partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnfenceBroker {
+    /// The id of the broker that may lead partitions from now on.
+    pub id: BrokerId,
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    pub epoch: i64,
+}
+
+/// A request to fence a broker that has stopped or whose session has expired.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FenceBroker {
+    /// The id of the broker to fence.
+    pub id: BrokerId,
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    pub epoch: i64,
+}
+
+/// A request to take the leaderships from a broker that is about to stop. It may stop when the other brokers know of that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ShutDownBroker {
+    /// The id of the broker that is about to stop.
+    pub id: BrokerId,
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    pub epoch: i64,
+}
+
+/// A request to remove a broker from the cluster. The broker must not hold partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnregisterBroker {
+    /// The id of the broker to remove.
+    pub id: BrokerId,
+}
+
+/// Registers a broker, which is fenced at first. A new process loses the leaderships of the previous one, and if that did not stop in
+/// order, its replicas are no longer eligible leaders (KIP-966). If the same process registers again, it keeps its epoch, and nothing
+/// changes unless its listeners or other properties have.
+///
+/// The epoch is the offset of the registration's record. Each offset is the base of at most one batch that counts, so every
+/// registration has a different epoch.
+pub(crate) fn register(
+    image: &Image,
+    defaults: &ReplicaDefaults,
+    intent: &RegisterBroker,
+) -> Result<Decision<BrokerEpoch>, Refusal> {
+    check_identity(image, intent)?;
+    check_log_dirs(image, intent)?;
+    check_features(image, intent)?;
+    let mut record = RegisterBrokerRecord {
+        broker_id: intent.id,
+        incarnation_id: intent.incarnation,
+        broker_epoch: image.end().offset.0,
+        end_points: intent.endpoints.clone(),
+        features: intent.features.clone(),
+        rack: intent.rack.clone(),
+        log_dirs: intent.log_dirs.clone(),
+        ..Default::default()
+    };
+    match image.broker(intent.id).filter(|known| known.incarnation == intent.incarnation) {
+        Some(known) => {
+            (record.broker_epoch, record.fenced) = (known.epoch, known.fenced);
+            record.in_controlled_shutdown = known.in_controlled_shutdown;
+            record.cordoned_log_dirs.clone_from(&known.cordoned_log_dirs);
+            let reply = BrokerEpoch(known.epoch);
+            let records = if Broker::from(&record) == **known { Vec::new() } else { vec![record.into()] };
+            Ok(Decision { records, reply })
+        }
+        None => {
+            let reply = BrokerEpoch(record.broker_epoch);
+            let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
+            records.push(Record::RegisterBroker(record));
+            let rules = Rules::new(image, defaults);
+            let restart = image.broker(intent.id).map(|known| restart(known, intent));
+            let restart = restart.unwrap_or(Restart { is_clean: true, ..Restart::default() });
+            records.extend(elections::after_restart(rules, image, intent.id, restart));
+            Ok(Decision { records, reply })
+        }
+    }
+}
+
+fn restart(known: &Broker, intent: &RegisterBroker) -> Restart {
+    let kept = known.log_dirs.iter().filter(|dir| intent.log_dirs.contains(dir)).count();
+    Restart {
+        is_clean: known.epoch == intent.previous_epoch,
+        is_continued: known.epoch == intent.continued_epoch && kept == known.log_dirs.len(),
+        is_emptied: kept == 0 && !known.log_dirs.is_empty(),
+    }
+}
+
+fn check_identity(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal> {
+    if intent.cluster_id != image.cluster_id() {
+        return Err(Refusal::InconsistentClusterId { expected: image.cluster_id(), given: intent.cluster_id });
+    }
+    if intent.is_other_controller {
+        return Err(Refusal::IdOfController(intent.id));
+    }
+    // A process that stopped in order has left its epoch behind.
+    let is_gone = |known: &Broker| intent.previous_is_gone || intent.previous_epoch == known.epoch;
+    match image.broker(intent.id) {
+        Some(known) if known.incarnation != intent.incarnation && !is_gone(known) => {
+            Err(Refusal::DuplicateBrokerRegistration(intent.id))
+        }
+        _ if intent.endpoints.is_empty() => {
+            let text =
+                format!("Broker {} has no listeners, so neither clients nor other brokers could reach it", intent.id);
+            Err(Refusal::InvalidRegistration(text))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks the ids of the log directories as Apache Kafka does (KIP-858).
+fn check_log_dirs(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal> {
+    let refuse = |text: &str| Err(Refusal::InvalidRegistration(text.to_owned()));
+    let distinct: HashSet<&Uuid> = intent.log_dirs.iter().collect();
+    if intent.log_dirs.is_empty() {
+        return refuse("No directories specified in request");
+    }
+    if intent.log_dirs.iter().any(|id| directory::is_reserved(*id)) {
+        return refuse("Reserved directory ID in request");
+    }
+    if distinct.len() != intent.log_dirs.len() {
+        return refuse("Duplicate directory ID in request");
+    }
+    for other in image.brokers().filter(|other| other.id != intent.id) {
+        if let Some(dir) = other.log_dirs.iter().find(|dir| distinct.contains(dir)) {
+            return refuse(&format!("Broker {} is already registered with directory {dir}", other.id));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the broker supports the levels of all features that the cluster has (KIP-584).
+fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal> {
+    const METADATA_VERSION: &str = "metadata.version";
+    if !intent.features.iter().any(|range| &*range.name == METADATA_VERSION) {
+        let text = format!("Request features do not contain '{METADATA_VERSION}'");
+        return Err(Refusal::InvalidRegistration(text));
+    }
+    // Features that the cluster does not use have level 0.
+    let unused = intent.features.iter().map(|range| (&range.name, image.feature(&range.name)));
+    let unused = unused.filter(|(name, level)| *level == 0 && &***name != METADATA_VERSION);
+    for (name, level) in image.features().chain(unused) {
+        let range = intent.features.iter().find(|range| range.name == *name);
+        if !range.map_or(level == 0, |range| range.contains(level)) {
+            let (min, max) = range.map_or((0, 0), |range| (range.min_supported_version, range.max_supported_version));
+            return Err(Refusal::UnsupportedVersion(format!(
+                "Unable to register because the broker does not support finalized version {level} of {name}. The broker \
+                 wants a version between {min} and {max}, inclusive."
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Permits a broker to lead partitions. The broker becomes the leader of partitions that have none and whose in-sync replicas
+/// include it.
+pub(crate) fn unfence(
+    image: &Image,
+    defaults: &ReplicaDefaults,
+    intent: &UnfenceBroker,
+) -> Result<Decision<()>, Refusal> {
+    let broker = check_epoch(image, intent.id, intent.epoch)?;
+    let mut records = Vec::new();
+    if broker.fenced {
+        records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::UNFENCE));
+        records.extend(elections::after_unfencing(Rules::new(image, defaults), image, intent.id));
+    }
+    Ok(Decision { records, reply: () })
+}
+
+/// Fences a broker, so that it leads no partitions. The broker also leaves the in-sync replicas of every partition that has
+/// others.
+pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBroker) -> Result<Decision<()>, Refusal> {
+    let broker = check_epoch(image, intent.id, intent.epoch)?;
+    let mut records = Vec::new();
+    if !broker.fenced {
+        records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::FENCE));
+        records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
+    }
+    Ok(Decision { records, reply: () })
+}
+
+/// Moves the leaderships of a broker that is about to stop to other brokers, and gives it no new ones. A repeated request changes
+/// nothing.
+pub(crate) fn shut_down(
+    image: &Image,
+    defaults: &ReplicaDefaults,
+    intent: &ShutDownBroker,
+) -> Result<Decision<()>, Refusal> {
+    let broker = check_epoch(image, intent.id, intent.epoch)?;
+    let mut records = Vec::new();
+    if !broker.in_controlled_shutdown {
+        records.push(change(broker, |change| change.in_controlled_shutdown = 1));
+    }
+    records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
+    Ok(Decision { records, reply: () })
+}
+
+/// Removes a broker that holds no partitions. Apache Kafka also removes others, whose partitions then lack a replica.
+pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Decision<()>, Refusal> {
+    let id = intent.id;
+    let broker = image.broker(id).ok_or(Refusal::BrokerIdNotRegistered(id))?;
+    let mut held = partition_change::partitions(image).filter(|known| known.partition.replicas.contains(&id));
+    if let Some(first) = held.next() {
+        return Err(Refusal::PolicyViolation(format!(
+            "broker {id} still has {} partition(s), such as {}-{}: move them to other brokers or delete them first",
+            held.count() + 1,
+            first.topic.name,
+            first.index
+        )));
+    }
+    // The cordon of a drain must not pass to the next node with this id.
+    const CORDONED: &str = "cordoned.log.dirs";
+    let cordon = image.broker_configs(id).and_then(|configs| configs.value(CORDONED));
+    let uncordon = cordon.map(|_| ConfigRecord::new(&ConfigResource::Broker(id), CORDONED, None).into());
+    let record = UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch };
+    Ok(Decision { records: uncordon.into_iter().chain([record.into()]).collect(), reply: () })
+}
+
+/// Returns the record that changes the registration of `broker` as `set` says.
+pub(crate) fn change(broker: &Broker, set: impl FnOnce(&mut BrokerRegistrationChangeRecord)) -> Record {
+    let mut record =
+        BrokerRegistrationChangeRecord { broker_id: broker.id, broker_epoch: broker.epoch, ..Default::default() };
+    set(&mut record);
+    record.into()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,41 @@
+//! Decides on AllocateProducerIds. A broker gets a block of ids, which suffices for many idempotent producers.
+
+use record::{BrokerId, ProducerId};
+
+use crate::decide::broker_epoch::check_epoch;
+use crate::decide::decision::Decision;
+use crate::records::ProducerIdsRecord;
+use crate::{Image, Refusal};
+
+/// The number of producer ids that a broker gets at once.
+pub const PRODUCER_ID_BLOCK_LEN: i32 = 1_000;
+
+/// A request of a broker for a block of producer ids.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AllocateProducerIds {
+    /// The id of the broker that requests producer ids.
+    pub broker: BrokerId,
+    /// The epoch that the broker received when it registered. An earlier one is refused.
+    pub broker_epoch: i64,
+}
+
+/// A block of consecutive producer ids that belongs to one broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProducerIdBlock {
+    /// The first producer id of the block.
+    pub first: ProducerId,
+    /// The number of producer ids in the block.
+    pub len: i32,
+}
+
+pub(crate) fn decide(image: &Image, intent: &AllocateProducerIds) -> Result<Decision<ProducerIdBlock>, Refusal> {
+    check_epoch(image, intent.broker, intent.broker_epoch)?;
+    let block = ProducerIdBlock { first: image.next_producer_id(), len: PRODUCER_ID_BLOCK_LEN };
+    let next = block.first.0.checked_add(i64::from(block.len)).ok_or(Refusal::ProducerIdsExhausted)?;
+    let AllocateProducerIds { broker: broker_id, broker_epoch } = *intent;
+    let record = ProducerIdsRecord { broker_id, broker_epoch, next_producer_id: ProducerId(next) };
+    Ok(Decision { records: vec![record.into()], reply: block })
+}
+
+#[cfg(test)]
+mod tests;

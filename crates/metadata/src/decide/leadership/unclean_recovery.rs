@@ -1,0 +1,170 @@
+//! Elects the leader of a partition that has no replica in sync, by comparing the logs of its replicas (after KIP-966).
+//!
+//! The metadata say which replicas had all committed records when they left: the eligible leaders, and the last known eligible
+//! leaders, whose broker has crashed since. Each live replica says what its log holds, and whether it may have lost records.
+//!
+//! | the present replicas include | the election waits for |
+//! |---|---|
+//! | an eligible leader that has lost nothing | nobody |
+//! | a last known eligible leader that claims to have lost nothing | all live replicas, and enough logs to confirm the claim |
+//! | neither | all replicas, because each may have committed records that the others have lost |
+//!
+//! A restored snapshot makes the claim, too. That is why other logs must confirm it, why a higher high watermark
+//! refutes it, and why a log that supersedes it wins.
+
+use std::collections::BTreeMap;
+
+use record::planted::{self, Bug};
+use record::{BrokerId, Offset, PartitionIndex, TopicId};
+
+use super::partition_change::{Elected, KnownPartition, ReplicaDefaults, Rules, Wanted};
+use super::replica_log::ReplicaLog;
+use crate::decide::decision::Decision;
+use crate::records::PartitionChangeRecord;
+use crate::{Image, Record};
+
+/// The logs that replicas have described, by partition.
+pub type ReplicaLogs = BTreeMap<(TopicId, PartitionIndex), Vec<ReplicaLog>>;
+
+/// A request to elect leaders of partitions by the logs of their replicas.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RecoverPartitions {
+    /// The partitions with the known logs of their replicas. A broker names its own logs, and the controller adds the others.
+    pub logs: ReplicaLogs,
+    /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
+    pub starting: Vec<BrokerId>,
+}
+
+impl RecoverPartitions {
+    /// The largest number of logs that a broker describes at once. It limits the size of the batch in the metadata log.
+    pub const LOGS_MAX: usize = 2000;
+}
+
+/// Elects a leader for each partition whose logs allow it. The other partitions stay as they are.
+pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RecoverPartitions) -> Decision<()> {
+    let rules = Rules::new(image, defaults);
+    let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
+        let topic = image.topic_by_id(*topic_id)?;
+        let known = KnownPartition { topic, index: *index, partition: topic.partition(*index)? };
+        let comparison = Comparison::new(&rules, known, logs)?;
+        let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
+        comparison.elect(&intent.starting, accepts_loss)
+    };
+    Decision { records: intent.logs.iter().filter_map(recover).map(Record::from).collect(), reply: () }
+}
+
+/// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is none, or while a
+/// live replica has not described its log.
+pub(crate) fn elect_best(
+    rules: &Rules<'_>,
+    known: KnownPartition<'_>,
+    logs: &ReplicaLogs,
+) -> Option<PartitionChangeRecord> {
+    Comparison::new(rules, known, logs.get(&(known.topic.id, known.index))?)?.elect(&[], true)
+}
+
+/// The logs of the replicas of one partition that can lead now.
+struct Comparison<'a> {
+    rules: &'a Rules<'a>,
+    known: KnownPartition<'a>,
+    /// In the order of the assignment.
+    logs: Vec<&'a ReplicaLog>,
+}
+
+impl<'a> Comparison<'a> {
+    /// Returns `None` if the partition needs no comparison. Ignores logs that may have changed since they were described.
+    fn new(rules: &'a Rules<'a>, known: KnownPartition<'a>, logs: &'a [ReplicaLog]) -> Option<Comparison<'a>> {
+        let partition = known.partition;
+        if partition.leader.is_some() || !rules.compares_logs(&partition.replicas) {
+            return None;
+        }
+        let is_current = |log: &&ReplicaLog| {
+            log.leader_epoch == partition.leader_epoch && rules.broker_epoch(log.broker) == Some(log.broker_epoch)
+        };
+        let live = partition.replicas.iter().filter(|id| rules.can_lead(**id, partition.directory(**id)));
+        let logs = live.filter_map(|id| logs.iter().filter(is_current).find(|log| log.broker == *id)).collect();
+        Some(Comparison { rules, known, logs })
+    }
+
+    fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
+        let partition = self.known.partition;
+        let lacks_committed = |log: &ReplicaLog| self.logs.iter().any(|other| other.high_watermark > log.end);
+        let is_complete = |log: &ReplicaLog| log.is_intact && self.had_all_records(log.broker) && !lacks_committed(log);
+        let is_certain = self.logs.iter().any(|log| log.is_intact && self.is_eligible(log.broker))
+            || planted::is(Bug::ClaimsDecideAlone) && self.logs.iter().any(|log| is_complete(log));
+        let can_lead = |id: &BrokerId| self.rules.can_lead(*id, partition.directory(*id));
+        if !is_certain && self.absent().any(|id| can_lead(&id)) {
+            return None;
+        }
+        let complete = self.best(is_complete);
+        let is_clean = is_certain || complete.is_some_and(|claim| self.confirms(claim, starting));
+        if !is_clean && !accepts_loss && self.absent().next().is_some() {
+            return None;
+        }
+        let first = complete.or_else(|| self.best(|log| self.had_all_records(log.broker)));
+        let first = first.or_else(|| self.best(|_| true))?;
+        let longest = self.best(|log| log.supersedes(first)).unwrap_or(first);
+        // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the committed records.
+        let can_replace = |log: &ReplicaLog| {
+            let had_them = if is_clean { is_complete(log) } else { self.had_all_records(log.broker) };
+            longest.is_damaged && !log.is_damaged && had_them && log.end >= longest.high_watermark
+        };
+        let leader = self.best(can_replace).unwrap_or(longest);
+        // A shorter log may lack only records that were never committed, but it may also be a restored snapshot.
+        let lacks_records = |log: &&&ReplicaLog| !log.is_intact || leader.supersedes(log);
+        let wanted = Wanted {
+            isr: vec![leader.broker],
+            damaged: self.logs.iter().filter(lacks_records).map(|log| log.broker).collect(),
+            recovered: Some(Elected { leader: leader.broker, is_clean }),
+            ..Wanted::present(partition)
+        };
+        self.rules.change(self.known, wanted)
+    }
+
+    /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of replicas that
+    /// can have committed a record. Where a single replica commits, no number proves that, and only running nodes are awaited.
+    fn confirms(&self, claim: &ReplicaLog, starting: &[BrokerId]) -> bool {
+        // A log that was behind already says nothing about later records, and an empty one may lie on a new disk.
+        let reached = claim.high_watermark.max(claim.end.min(Offset(1)));
+        let compared = self.logs.iter().filter(|log| log.end >= reached).count();
+        let needed = match self.rules.min_in_sync(self.known.topic) {
+            // Without the feature, the metadata don't tell a clean stop from a crash.
+            _ if !self.rules.has_elr() => 1,
+            ..=1 => 1,
+            min_in_sync => (self.known.partition.replicas.len() + 1).saturating_sub(min_in_sync).max(2),
+        };
+        self.absent().next().is_none() || (compared >= needed && (compared > 1 || !self.lacks_any(starting)))
+    }
+
+    /// Returns the best of the logs that `is_candidate` accepts. Of equal logs, the first in the assignment is the best.
+    fn best(&self, is_candidate: impl Fn(&ReplicaLog) -> bool) -> Option<&'a ReplicaLog> {
+        let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log));
+        // A log whose records have all expired has no epoch, so its rank is too low.
+        let is_superseded = |log: &ReplicaLog| candidates().any(|other| other.supersedes(log));
+        let unsurpassed = candidates().filter(|log| !is_superseded(log)).rev().max_by_key(|log| log.rank());
+        unsurpassed.or_else(|| candidates().rev().max_by_key(|log| log.rank()))
+    }
+
+    /// Returns the replicas whose logs are not in the comparison.
+    fn absent(&self) -> impl Iterator<Item = BrokerId> {
+        let replicas = self.known.partition.replicas.iter().copied();
+        replicas.filter(|id| self.logs.iter().all(|log| log.broker != *id))
+    }
+
+    fn lacks_any(&self, brokers: &[BrokerId]) -> bool {
+        self.absent().any(|id| brokers.contains(&id))
+    }
+
+    /// Returns whether the replica had all committed records when it left, and its broker has not crashed since.
+    fn is_eligible(&self, id: BrokerId) -> bool {
+        let partition = self.known.partition;
+        self.rules.has_elr() && (partition.isr.contains(&id) || partition.elr().contains(&id))
+    }
+
+    fn had_all_records(&self, id: BrokerId) -> bool {
+        self.known.partition.had_all_records(id)
+    }
+}
+
+#[cfg(test)]
+mod tests;

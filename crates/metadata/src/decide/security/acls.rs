@@ -1,0 +1,116 @@
+//! Decides on CreateAcls and DeleteAcls, which add and remove access rules.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use access::{Acl, AclFilter};
+use record::Uuid;
+
+use crate::decide::decision::Decision;
+use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
+use crate::{Image, Refusal};
+
+/// The maximum number of access rules that one request may add or remove, as in Apache Kafka. It limits the size of the request's batch
+/// in the metadata log.
+pub const MAX_ACLS_PER_BATCH: usize = 10_000;
+
+/// A request to add access rules. Rules that exist already are not added again.
+#[derive(Debug, Clone)]
+pub struct CreateAcls {
+    /// The rules to add, each with an unused id.
+    pub acls: Vec<(Uuid, Acl)>,
+}
+
+/// A request to remove access rules.
+#[derive(Debug, Clone)]
+pub struct DeleteAcls {
+    /// The filters that select the rules. A rule is removed if one of them matches it.
+    pub filters: Vec<AclFilter>,
+}
+
+pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<Decision<()>, Refusal> {
+    let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
+    let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
+    let records: Vec<_> = new.map(|(id, acl)| AccessControlEntryRecord::new(*id, acl).into()).collect();
+    check_size(records.len())?;
+    Ok(Decision { records, reply: () })
+}
+
+/// Returns for each filter the rules that it matches, even if another filter matches them too.
+pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<Decision<Vec<Vec<Arc<Acl>>>>, Refusal> {
+    check_size(intent.filters.len())?;
+    let (mut removed, mut reply, mut matches) = (BTreeSet::new(), Vec::with_capacity(intent.filters.len()), 0);
+    for filter in &intent.filters {
+        let matching: Vec<_> = image.acls().iter().filter(|(_, acl)| filter.matches(acl)).collect();
+        matches += matching.len();
+        check_size(matches)?;
+        removed.extend(matching.iter().map(|(id, _)| *id));
+        reply.push(matching.into_iter().map(|(_, acl)| Arc::clone(acl)).collect());
+    }
+    let records = removed.into_iter().map(|id| RemoveAccessControlEntryRecord { id }.into()).collect();
+    Ok(Decision { records, reply })
+}
+
+fn check_size(acls: usize) -> Result<(), Refusal> {
+    match acls {
+        0..=MAX_ACLS_PER_BATCH => Ok(()),
+        _ => Err(Refusal::PolicyViolation(format!(
+            "the request adds or removes {acls} ACLs; at most {MAX_ACLS_PER_BATCH} are changed at once"
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use access::{Operation, Pattern, Permission, ResourceType};
+
+    use super::*;
+    use crate::testing::{brokers, committed, uuid};
+
+    fn acl(topic: &str, principal: &str) -> Acl {
+        Acl {
+            resource_type: ResourceType::Topic,
+            pattern: Pattern::Literal,
+            resource_name: topic.into(),
+            principal: principal.into(),
+            host: "*".into(),
+            operation: Operation::Read,
+            permission: Permission::Allow,
+        }
+    }
+
+    fn of(principal: &str) -> AclFilter {
+        AclFilter { principal: Some(principal.to_owned()), ..AclFilter::default() }
+    }
+
+    #[test]
+    fn a_rule_is_added_once_and_removed_by_any_filter() {
+        let image = brokers(&[1], &[]);
+        let acls = vec![(uuid(1), acl("a", "User:a")), (uuid(2), acl("b", "User:b")), (uuid(3), acl("a", "User:a"))];
+        let created = create(&image, &CreateAcls { acls }).unwrap();
+        assert_eq!(created.records.len(), 2);
+        let image = committed(&image, &created);
+        let again = create(&image, &CreateAcls { acls: vec![(uuid(4), acl("b", "User:b"))] }).unwrap();
+        assert_eq!(again.records, []);
+
+        let every = AclFilter::default();
+        let deleted = delete(&image, &DeleteAcls { filters: vec![of("User:b"), of("User:c"), every] }).unwrap();
+        assert_eq!(deleted.reply.iter().map(Vec::len).collect::<Vec<_>>(), [1, 0, 2]);
+        assert_eq!(deleted.records.len(), 2);
+        assert_eq!(committed(&image, &deleted).acls().first(), None);
+    }
+
+    #[test]
+    fn a_request_for_too_many_rules_changes_nothing() {
+        let numbered = |number: u32| {
+            let mut id = uuid(0);
+            id.0[..4].copy_from_slice(&number.to_be_bytes());
+            (id, acl(&number.to_string(), "User:a"))
+        };
+        let create = |acls: std::ops::Range<u32>| {
+            create(&brokers(&[1], &[]), &CreateAcls { acls: acls.map(numbered).collect() })
+        };
+        assert_eq!(create(0..10_000).unwrap().records.len(), MAX_ACLS_PER_BATCH);
+        assert!(matches!(create(0..10_001), Err(Refusal::PolicyViolation(_))));
+    }
+}

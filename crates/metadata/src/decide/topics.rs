@@ -1,0 +1,8 @@
+//! Decisions on which topics and partitions exist, and which brokers have their replicas.
+
+pub(super) mod create_partitions;
+pub(super) mod create_topics;
+pub(super) mod delete_topics;
+pub(super) mod raise_replication;
+pub(super) mod reassignment;
+pub(super) mod replica_placement;

@@ -1,0 +1,87 @@
+//! Decides on DeleteTopics. Each topic is deleted or refused separately.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use record::{TopicId, Uuid};
+
+use crate::decide::decision::Decision;
+use crate::records::RemoveTopicRecord;
+use crate::{Image, Refusal, Topic};
+
+/// A request to delete topics.
+#[derive(Debug, Clone)]
+pub struct DeleteTopics {
+    /// The topics to delete.
+    pub topics: Vec<TopicSelector>,
+}
+
+/// A topic to delete, by name or by id. A request with both is refused.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TopicSelector {
+    /// The name of the topic; `None` if the id identifies it.
+    pub name: Option<String>,
+    /// The id of the topic; [`Uuid::ZERO`] if the name identifies it.
+    pub id: TopicId,
+}
+
+/// The result of deleting one topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TopicDeletion {
+    /// The name or id by which the request selects the topic.
+    pub selector: TopicSelector,
+    /// The deleted topic, or the reason why the topic was not deleted.
+    pub result: Result<DeletedTopic, Refusal>,
+}
+
+/// A deleted topic, with the name and the id that it had.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeletedTopic {
+    /// The name of the topic.
+    pub name: Arc<str>,
+    /// The id of the topic.
+    pub id: TopicId,
+}
+
+pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> Decision<Vec<TopicDeletion>> {
+    let mut occurrences: BTreeMap<&TopicSelector, usize> = BTreeMap::new();
+    intent.topics.iter().for_each(|selector| *occurrences.entry(selector).or_default() += 1);
+    let mut taken = HashSet::new();
+    let results = occurrences.into_iter().map(|(selector, count)| {
+        let result = once(selector, count).and_then(|()| find(image, selector));
+        let result = result.and_then(|topic| take_once(&mut taken, topic));
+        TopicDeletion { selector: selector.clone(), result }
+    });
+    let reply: Vec<_> = results.collect();
+    let deleted = reply.iter().filter_map(|deletion| deletion.result.as_ref().ok());
+    let records = deleted.map(|topic| RemoveTopicRecord { topic_id: topic.id }.into()).collect();
+    Decision { records, reply }
+}
+
+/// Refuses the deletion of a topic that the request names more than once. `count` is the number of times that it does.
+fn once(selector: &TopicSelector, count: usize) -> Result<(), Refusal> {
+    match (count, &selector.name) {
+        (1, _) => Ok(()),
+        (_, Some(_)) => Err(Refusal::InvalidRequest("Duplicate topic name.".into())),
+        (_, None) => Err(Refusal::InvalidRequest("Duplicate topic id.".into())),
+    }
+}
+
+fn find<'a>(image: &'a Image, selector: &TopicSelector) -> Result<&'a Arc<Topic>, Refusal> {
+    match (selector.name.as_deref(), selector.id) {
+        (Some(name), Uuid::ZERO) => image.topic(name).ok_or_else(|| Refusal::UnknownTopic(name.to_owned())),
+        (Some(_), _) => Err(Refusal::InvalidRequest("You may not specify both topic name and topic id.".into())),
+        (None, Uuid::ZERO) => Err(Refusal::InvalidRequest("Neither topic name nor id were specified.".into())),
+        (None, id) => image.topic_by_id(id).ok_or(Refusal::UnknownTopicId(id)),
+    }
+}
+
+fn take_once(taken: &mut HashSet<TopicId>, topic: &Topic) -> Result<DeletedTopic, Refusal> {
+    if !taken.insert(topic.id) {
+        return Err(Refusal::InvalidRequest("The provided topic name maps to an ID that was already supplied.".into()));
+    }
+    Ok(DeletedTopic { name: Arc::clone(&topic.name), id: topic.id })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,62 @@
+//! Gives the partitions of a topic more replicas when the cluster has grown.
+//!
+//! Each decision begins a limited number of moves and counts those that are under way. The controller repeats it until nothing is left to
+//! do, so the moves never take up the whole network.
+
+use std::sync::Arc;
+
+use record::BrokerId;
+
+use super::reassignment::toward;
+use super::replica_placement::Placement;
+use crate::decide::decision::Decision;
+use crate::decide::leadership::partition_change::{KnownPartition, ReplicaDefaults, Rules};
+use crate::{Broker, Image, Record};
+
+/// A request to give the partitions of a topic more replicas.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RaiseReplication {
+    /// The name of the topic.
+    pub topic: Arc<str>,
+    /// The number of replicas that each partition shall have. Partitions with more replicas keep them.
+    pub factor: usize,
+    /// The maximum number of partitions that get replicas at the same time.
+    pub moves_max: usize,
+}
+
+/// Adds replicas to partitions that have too few, as far as there are active brokers for them. Returns the number of partitions that
+/// still get replicas.
+pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseReplication) -> Decision<usize> {
+    let mut records = Vec::new();
+    let Some(topic) = image.topic(&intent.topic) else { return Decision { records, reply: 0 } };
+    let all = topic.partitions().map(|(index, partition)| KnownPartition { topic, index, partition });
+    let (moving, settled): (Vec<_>, Vec<_>) = all.partition(|known| known.partition.is_reassigning());
+    let takers: Vec<BrokerId> = image.brokers().filter(|broker| can_take(broker)).map(|broker| broker.id).collect();
+    let is_short = |known: &KnownPartition<'_>| {
+        let replicas = &known.partition.replicas;
+        replicas.len() < intent.factor && takers.iter().any(|id| !replicas.contains(id))
+    };
+    let short = settled.into_iter().filter(is_short);
+    let short: Vec<_> = short.take(intent.moves_max.saturating_sub(moving.len())).collect();
+    if !short.is_empty() {
+        let rules = Rules::new(image, defaults);
+        let mut placement = Placement::new(image);
+        for known in short {
+            let mut target = known.partition.replicas.to_vec();
+            while target.len() < intent.factor
+                && let Some(new) = placement.another(&target)
+            {
+                target.push(new);
+            }
+            records.extend(rules.change(known, toward(known.partition, &target)).map(Record::from));
+        }
+    }
+    Decision { reply: moving.len() + records.len(), records }
+}
+
+fn can_take(broker: &Broker) -> bool {
+    broker.is_active() && broker.takes_partitions()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,43 @@
+//! A topic gets more replicas, a few partitions at a time.
+
+use super::*;
+use crate::decide::leadership::partition_change::{Wanted, partitions};
+use crate::testing::{DEFAULTS, add_described, after, brokers};
+
+/// Ends all reassignments of topic `t`, as if the new replicas had caught up.
+fn catch_up(image: &Image) -> Image {
+    let rules = Rules::new(image, &DEFAULTS);
+    let all = partitions(image).filter(|known| known.partition.is_reassigning());
+    let records = all.filter_map(|known| {
+        let wanted = Wanted::present(known.partition);
+        rules.change(known, Wanted { isr: wanted.replicas.clone(), ..wanted })
+    });
+    after(image, records.map(Record::from).collect())
+}
+
+#[test]
+fn a_topic_gets_more_replicas_as_brokers_join() {
+    let raise_to =
+        |image: &Image, factor| decide(image, &DEFAULTS, &RaiseReplication { topic: "t".into(), factor, moves_max: 2 });
+    let topic = ["on 0 isr 0 leader 0"; 3];
+    let mut alone = brokers(&[0], &[1]);
+    add_described(&mut alone, &topic);
+    assert_eq!(raise_to(&alone, 3).records, [], "the other broker is fenced");
+    let mut image = brokers(&[0, 1, 2], &[]);
+    add_described(&mut image, &topic);
+    let mut counts = Vec::new();
+    loop {
+        let decision = raise_to(&image, 3);
+        counts.push(decision.reply);
+        if decision.reply == 0 {
+            break;
+        }
+        image = after(&image, decision.records);
+        assert_eq!(raise_to(&image, 3).records, [], "the limit counts moves that are under way");
+        image = catch_up(&image);
+    }
+    assert_eq!(counts, [2, 1, 0]);
+    let partitions = &image.topic("t").unwrap().partitions;
+    assert!(partitions.iter().all(|partition| partition.isr.len() == 3 && partition.leader == Some(BrokerId(0))));
+    assert_eq!(raise_to(&image, 1).records, [], "a topic never loses replicas by this");
+}

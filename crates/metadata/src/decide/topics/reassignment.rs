@@ -1,0 +1,145 @@
+//! Decides on AlterPartitionReassignments, which moves replicas to other brokers (KIP-455).
+//!
+//! ```text
+//! replicas        adding   removing   event
+//! [0, 1]          []       []         a client wants the replicas [2, 1]
+//! [2, 1, 0]       [2]      [0]        the replica on broker 2 copies the partition
+//! [2, 1]          []       []         it is in sync
+//! ```
+//!
+//! The last step belongs to the change of the in-sync replicas that makes it possible ([`Rules::change`]).
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use record::{BrokerId, PartitionIndex};
+
+use super::replica_placement;
+use super::replica_placement::bad_assignment;
+use crate::decide::decision::Decision;
+use crate::decide::leadership::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted, without};
+use crate::{Image, MAX_TOPIC_NAME_LEN, Partition, Record, Refusal};
+
+/// A request to move replicas of partitions to other brokers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reassign {
+    /// The partitions with the brokers that shall have their replicas.
+    pub partitions: Vec<Reassignment>,
+    /// `true` if a partition may get another number of replicas (KIP-860).
+    pub may_change_factor: bool,
+}
+
+/// The brokers that shall have the replicas of one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reassignment {
+    /// The name of the topic that the partition belongs to.
+    pub topic: Arc<str>,
+    /// The number of the partition in its topic, from 0.
+    pub index: PartitionIndex,
+    /// The ids of the brokers that shall have a replica, the preferred leader first; `None` cancels the present reassignment.
+    pub replicas: Option<Vec<BrokerId>>,
+}
+
+/// The result of reassigning one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReassignmentOutcome {
+    /// The name of the topic that the partition belongs to.
+    pub topic: Arc<str>,
+    /// The number of the partition in its topic.
+    pub index: PartitionIndex,
+    /// Success, or the reason why the replicas do not move.
+    pub result: Result<(), Refusal>,
+}
+
+pub(crate) fn decide(
+    image: &Image,
+    defaults: &ReplicaDefaults,
+    intent: &Reassign,
+) -> Decision<Vec<ReassignmentOutcome>> {
+    let rules = Rules::new(image, defaults);
+    let (mut records, mut seen) = (Vec::new(), HashSet::new());
+    let reassign = |wanted: &Reassignment| {
+        let known = match seen.insert((Arc::clone(&wanted.topic), wanted.index)) {
+            true => find(image, wanted),
+            false => Err(Refusal::InvalidRequest("Each partition must appear at most once.".into())),
+        };
+        let next = known.and_then(|known| {
+            let next = match &wanted.replicas {
+                Some(target) => change(image, known.partition, target, intent.may_change_factor),
+                None => cancel(&rules, known),
+            };
+            Ok((known, next?))
+        });
+        let result = next.map(|(known, next)| records.extend(rules.change(known, next).map(Record::from)));
+        ReassignmentOutcome { topic: Arc::clone(&wanted.topic), index: wanted.index, result }
+    };
+    let reply = intent.partitions.iter().map(reassign).collect();
+    Decision { records, reply }
+}
+
+fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<KnownPartition<'a>, Refusal> {
+    // The messages repeat the name for every partition, so a name that is too long is cut.
+    let (name, index) = (&wanted.topic, wanted.index);
+    let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
+    let unknown = |text: String| Refusal::UnknownTopicOrPartition(text);
+    let topic = image.topic(name).ok_or_else(|| unknown(format!("Unable to find a topic named {}.", shown())))?;
+    let partition = topic.partition(index);
+    let partition = partition.ok_or_else(|| unknown(format!("Unable to find partition {}:{index}.", shown())))?;
+    Ok(KnownPartition { topic, index, partition })
+}
+
+fn change(
+    image: &Image,
+    partition: &Partition,
+    target: &[BrokerId],
+    may_change_factor: bool,
+) -> Result<Wanted, Refusal> {
+    replica_placement::check_replicas(image, target, None)?;
+    let factor = partition.replicas.len().saturating_sub(partition.removing_replicas().len());
+    if !may_change_factor && factor != target.len() {
+        let text = format!("The replication factor is changed from {factor} to {}", target.len());
+        return Err(Refusal::InvalidReplicationFactor(text));
+    }
+    Ok(toward(partition, target))
+}
+
+/// Returns the state of a partition that moves its replicas to the brokers in `target`. Those that the present reassignment has added
+/// and that aren't in sync yet leave at once, unless they are in `target`, too.
+pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> Wanted {
+    let is_added = |id: &BrokerId| partition.adding_replicas().contains(id);
+    let mut adding = target.to_vec();
+    adding.retain(|id| is_added(id) || !partition.replicas.contains(id));
+    let mut removing = without(&partition.replicas, target);
+    removing.retain(|id| !is_added(id) || partition.isr.contains(id));
+    adding.sort_unstable();
+    removing.sort_unstable();
+    let replicas = target.iter().chain(&removing).copied().collect();
+    Wanted { replicas, adding, removing, ..Wanted::present(partition) }
+}
+
+/// Returns the state of a partition without the replicas that the present reassignment has added.
+fn cancel(rules: &Rules<'_>, known: KnownPartition<'_>) -> Result<Wanted, Refusal> {
+    let KnownPartition { topic, index, partition } = known;
+    if !partition.is_reassigning() {
+        return Err(Refusal::NoReassignmentInProgress);
+    }
+    let replicas = without(&partition.replicas, partition.adding_replicas());
+    let isr = without(&partition.isr, partition.adding_replicas());
+    let is_lost =
+        isr.is_empty() && !partition.isr.is_empty() && !replicas.iter().any(|id| partition.elr().contains(id));
+    let wanted = Wanted { replicas, isr, adding: Vec::new(), removing: Vec::new(), ..Wanted::present(partition) };
+    match wanted.replicas.first().copied() {
+        _ if !is_lost => Ok(wanted),
+        // Only new replicas have all records.
+        Some(first) if rules.permits_unclean_election(topic) => {
+            Ok(Wanted { isr: vec![first], leader_recovery_state: 1, ..wanted })
+        }
+        _ => Err(bad_assignment(format!(
+            "Unable to revert partition assignment for {}:{index} because it would require an unclean leader election.",
+            topic.name
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,269 @@
+use metadata::records::RegisterBrokerRecord;
+use metadata::{Batch, Record};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use record::LeaderEpoch;
+
+use super::*;
+use crate::error_codes::{INCONSISTENT_CLUSTER_ID, INVALID_REGISTRATION, NOT_CONTROLLER, UNSUPPORTED_VERSION};
+
+const NODE: BrokerId = BrokerId(3);
+const INCARNATION: Uuid = Uuid([9; 16]);
+
+fn ms(ms: u64) -> Duration {
+    Duration::from_millis(ms)
+}
+
+fn life() -> Life {
+    Life::new(NODE, INCARNATION, -1, Timing::default(), ms(0))
+}
+
+/// Returns the metadata after the registration of this node with `epoch`.
+fn registered(epoch: i64) -> Image {
+    let record = RegisterBrokerRecord {
+        broker_id: NODE,
+        is_migrating_zk_broker: false,
+        incarnation_id: INCARNATION,
+        broker_epoch: epoch,
+        end_points: Vec::new(),
+        features: Vec::new(),
+        rack: None,
+        fenced: true,
+        in_controlled_shutdown: false,
+        log_dirs: Vec::new(),
+        cordoned_log_dirs: None,
+    };
+    let image = Image::new(Uuid::ZERO);
+    let batch =
+        Batch { base_offset: Offset(0), epoch: LeaderEpoch(1), timestamp_ms: 0, records: vec![Record::from(record)] };
+    image.after(&batch).unwrap().unwrap()
+}
+
+fn heartbeat(action: Action) -> Heartbeat {
+    match action {
+        Action::Heartbeat(heartbeat) => heartbeat,
+        other => panic!("not a heartbeat: {other:?}"),
+    }
+}
+
+fn accepted(epoch: i64, is_fenced: bool) -> LifeAnswer {
+    LifeAnswer::Heartbeat { epoch, error_code: NONE, is_fenced, should_shut_down: false }
+}
+
+/// Returns a life that is registered with epoch 5 and unfenced at 0 ms.
+fn unfenced() -> Life {
+    let mut life = life();
+    life.next(ms(0));
+    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(0));
+    life.applied(&registered(5));
+    life.logs_opened();
+    assert!(!heartbeat(life.next(ms(0))).want_fence);
+    life.received(accepted(5, false), ms(0));
+    life
+}
+
+#[test]
+fn a_broker_is_unfenced_when_it_has_its_registration_and_its_logs() {
+    let mut life = life();
+    assert_eq!(life.next(ms(0)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: -1 }));
+    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(3));
+    assert_eq!(life.epoch(), Some(5));
+    assert!(heartbeat(life.next(ms(3))).want_fence);
+    life.received(accepted(5, true), ms(4));
+    assert_eq!(life.next(ms(4)), Action::Wait(ms(2_004)));
+    life.logs_opened();
+    assert_eq!(life.next(ms(4)), Action::Wait(ms(2_004)), "the metadata are missing");
+    life.applied(&registered(4));
+    assert!(!life.registration_applied(), "this is the registration of an earlier process");
+    life.applied(&registered(5));
+    assert!(life.registration_applied());
+    let expected = Heartbeat {
+        epoch: 5,
+        metadata_offset: Offset(0),
+        want_fence: false,
+        want_shut_down: false,
+        offline_log_dirs: Vec::new(),
+        cordoned_log_dirs: None,
+    };
+    assert_eq!(heartbeat(life.next(ms(5))), expected, "without waiting for the interval");
+    assert!(life.fenced_from() <= ms(5));
+    life.received(accepted(5, false), ms(6));
+    assert!(life.fenced_from() > ms(6));
+    assert_eq!(life.next(ms(6)), Action::Wait(ms(2_006)));
+}
+
+#[test]
+fn a_broker_without_heartbeats_counts_itself_as_fenced() {
+    let mut life = unfenced();
+    life.next(ms(2_000));
+    life.received(LifeAnswer::Nothing, ms(2_100));
+    assert!(life.fenced_from() > ms(8_999));
+    assert!(life.fenced_from() <= ms(9_000));
+    assert!(!heartbeat(life.next(ms(9_100))).want_fence, "the next heartbeat ends it");
+    life.received(accepted(5, false), ms(9_100));
+    assert!(life.fenced_from() > ms(9_100));
+}
+
+#[test]
+fn failures_are_repeated_with_growing_pauses() {
+    let mut life = unfenced();
+    let (mut now, mut pauses) = (ms(2_000), Vec::new());
+    for _ in 0..6 {
+        heartbeat(life.next(now));
+        life.received(
+            LifeAnswer::Heartbeat { epoch: 5, error_code: NOT_CONTROLLER, is_fenced: true, should_shut_down: false },
+            now,
+        );
+        let Action::Wait(next) = life.next(now) else { panic!("the broker doesn't wait") };
+        pauses.push((next - now).as_millis());
+        now = next;
+    }
+    assert_eq!(pauses, [50, 100, 200, 400, 500, 500]);
+}
+
+#[test]
+fn a_stale_epoch_leads_to_a_new_registration() {
+    let mut life = unfenced();
+    life.next(ms(2_000));
+    let stale =
+        LifeAnswer::Heartbeat { epoch: 5, error_code: STALE_BROKER_EPOCH, is_fenced: true, should_shut_down: false };
+    life.received(stale, ms(2_000));
+    assert_eq!((life.epoch(), life.registration_applied()), (None, false));
+    assert_eq!(life.next(ms(2_050)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: 5 }));
+    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 9 }, ms(2_060));
+    assert!(heartbeat(life.next(ms(2_060))).want_fence, "the metadata have only the old registration");
+    life.received(accepted(5, false), ms(2_061));
+    assert!(life.fenced_from() <= ms(2_061), "this is the response to an old heartbeat");
+}
+
+#[test]
+fn a_refused_registration_ends_the_process_with_a_reason() {
+    for (error_code, refusal) in [
+        (INCONSISTENT_CLUSTER_ID, Refusal::OtherCluster),
+        (UNSUPPORTED_VERSION, Refusal::Feature),
+        (INVALID_REGISTRATION, Refusal::Directories),
+    ] {
+        let mut life = life();
+        life.next(ms(0));
+        life.received(LifeAnswer::Registration { error_code, epoch: -1 }, ms(0));
+        assert_eq!(life.next(ms(0)), Action::End(End::Refused(refusal)));
+    }
+}
+
+#[test]
+fn a_registration_is_tried_for_a_minute() {
+    for (answer, refusal) in [
+        (LifeAnswer::Nothing, Refusal::NoController),
+        (LifeAnswer::Registration { error_code: DUPLICATE_BROKER_REGISTRATION, epoch: -1 }, Refusal::IdInUse(NODE)),
+        (LifeAnswer::Registration { error_code: NOT_CONTROLLER, epoch: -1 }, Refusal::Error(NOT_CONTROLLER)),
+    ] {
+        let (mut life, mut now) = (life(), ms(0));
+        let end = loop {
+            match life.next(now) {
+                Action::Register(_) => life.received(answer, now),
+                Action::Wait(until) => now = until,
+                Action::Heartbeat(_) => panic!("the broker isn't registered"),
+                Action::End(end) => break end,
+            }
+        };
+        assert_eq!(end, End::Refused(refusal));
+        assert!((ms(60_000)..ms(60_500)).contains(&now), "{now:?}");
+    }
+}
+
+#[test]
+fn a_broker_stops_when_the_controller_permits_it() {
+    let mut life = unfenced();
+    life.stop(ms(100));
+    assert!(heartbeat(life.next(ms(100))).want_shut_down);
+    life.received(accepted(5, false), ms(100));
+    assert_eq!(life.next(ms(100)), Action::Wait(ms(200)));
+    assert!(heartbeat(life.next(ms(200))).want_shut_down);
+    life.received(
+        LifeAnswer::Heartbeat { epoch: 5, error_code: NONE, is_fenced: true, should_shut_down: true },
+        ms(201),
+    );
+    assert_eq!(life.next(ms(201)), Action::End(End::Stopped { is_permitted: true }));
+}
+
+#[test]
+fn a_broker_stops_without_permission_if_no_controller_responds() {
+    let mut life = unfenced();
+    life.stop(ms(1_000));
+    life.next(ms(1_000));
+    life.received(LifeAnswer::Nothing, ms(1_000));
+    life.next(ms(5_499));
+    assert_eq!(life.next(ms(5_500)), Action::End(End::Stopped { is_permitted: false }));
+}
+
+#[test]
+fn a_controller_that_never_permits_the_stop_can_t_prevent_it() {
+    let (mut life, mut now) = (unfenced(), ms(0));
+    life.stop(now);
+    while life.next(now) != Action::End(End::Stopped { is_permitted: false }) {
+        life.received(accepted(5, false), now);
+        now += ms(100);
+    }
+    assert_eq!(now, ms(300_000));
+}
+
+#[test]
+fn a_failed_or_cordoned_directory_is_reported_at_once() {
+    let mut life = unfenced();
+    let directory = Uuid([4; 16]);
+    life.directory_failed(directory);
+    life.directory_failed(directory);
+    assert_eq!(heartbeat(life.next(ms(1))).offline_log_dirs, [directory]);
+    life.received(accepted(5, false), ms(1));
+    assert_eq!(life.next(ms(1)), Action::Wait(ms(2_001)));
+    life.directories_cordoned(vec![directory]);
+    assert_eq!(heartbeat(life.next(ms(2))).cordoned_log_dirs, Some(vec![directory]));
+    life.received(accepted(5, false), ms(2));
+    assert_eq!(life.next(ms(2)), Action::Wait(ms(2_002)));
+}
+
+fn answers() -> impl Strategy<Value = Vec<(LifeAnswer, u64)>> {
+    let epoch = 4..7_i64;
+    let error = prop_oneof![4 => Just(NONE), 1 => Just(NOT_CONTROLLER), 1 => Just(STALE_BROKER_EPOCH), 1 => Just(DUPLICATE_BROKER_REGISTRATION)];
+    let answer = prop_oneof![
+        1 => Just(LifeAnswer::Nothing),
+        2 => (error.clone(), epoch.clone()).prop_map(|(error_code, epoch)| LifeAnswer::Registration { error_code, epoch }),
+        4 => (epoch, error, any::<bool>(), any::<bool>()).prop_map(|(epoch, error_code, is_fenced, should_shut_down)| {
+            LifeAnswer::Heartbeat { epoch, error_code, is_fenced, should_shut_down }
+        }),
+    ];
+    vec((answer, 0..5_000_u64), 1..60)
+}
+
+proptest! {
+    #[test]
+    fn a_broker_never_asks_to_serve_without_its_registration_whatever_the_answers(answers in answers(), applied in 4..7_i64) {
+        let (mut life, mut now) = (life(), ms(0));
+        life.logs_opened();
+        life.applied(&registered(applied));
+        for (answer, pause) in answers {
+            if let Action::Heartbeat(heartbeat) = life.next(now) {
+                prop_assert_eq!(Some(heartbeat.epoch), life.epoch());
+                prop_assert_eq!(heartbeat.want_fence, heartbeat.epoch != applied);
+            }
+            life.received(answer, now);
+            now += ms(pause);
+        }
+        // Whatever came before: a controller that accepts everything makes the broker serve.
+        for _ in 0..50 {
+            match life.next(now) {
+                Action::Register(_) => life.received(LifeAnswer::Registration { error_code: NONE, epoch: applied }, now),
+                Action::Heartbeat(sent) => life.received(accepted(sent.epoch, sent.want_fence), now),
+                Action::Wait(until) => now = until,
+                Action::End(end) => {
+                    prop_assert!(matches!(end, End::Refused(_)), "{end:?}");
+                    return Ok(());
+                }
+            }
+            if life.epoch().is_some_and(|epoch| epoch != applied) {
+                life.applied(&registered(life.epoch().unwrap()));
+            }
+        }
+        prop_assert!(life.fenced_from() > now);
+    }
+}

@@ -1,0 +1,50 @@
+//! The download of a checkpoint, part by part.
+
+use metadata::LogEnd;
+
+use crate::error::Setback;
+use crate::fetch_messages::SnapshotAnswer;
+
+/// The largest checkpoint that a controller can send, in bytes: Apache Kafka counts positions with 31 bits.
+const MAX_BYTES: u64 = i32::MAX as u64;
+
+/// A checkpoint of which the first bytes are here.
+#[derive(Debug)]
+pub(crate) struct Download {
+    id: LogEnd,
+    bytes: Vec<u8>,
+}
+
+impl Download {
+    pub(crate) fn new(id: LogEnd) -> Download {
+        Download { id, bytes: Vec::new() }
+    }
+
+    /// Returns the end of the log in the checkpoint.
+    pub(crate) fn id(&self) -> LogEnd {
+        self.id
+    }
+
+    /// Returns the number of bytes that are here.
+    pub(crate) fn position(&self) -> u64 {
+        self.bytes.len() as u64
+    }
+
+    /// Returns the bytes of the checkpoint that are here.
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// Appends the next part. Returns whether the checkpoint is complete.
+    pub(crate) fn append(&mut self, part: &SnapshotAnswer<'_>) -> Result<bool, Setback> {
+        let end = self.position() + part.bytes.len() as u64;
+        if (part.id, part.position) != (self.id, self.position())
+            || part.bytes.is_empty()
+            || end > part.size.min(MAX_BYTES)
+        {
+            return Err(Setback::WrongPart(self.id));
+        }
+        self.bytes.extend_from_slice(part.bytes);
+        Ok(end == part.size)
+    }
+}

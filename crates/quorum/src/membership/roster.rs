@@ -1,0 +1,198 @@
+//! The members of the quorum as a node knows them, and the conclusions from the knowledge of another node.
+//!
+//! Raft trusts each member's own list of voters. That fails when a directory goes back in time or exists twice: a
+//! backup from the time of a single node elects itself, and its terms say nothing about who is right. So nodes exchange
+//! their rosters before they act, and compare the log indexes since which their lists of voters have been in force.
+
+#[cfg(test)]
+mod tests;
+
+use metadata::Voter;
+use metadata::codec::{DecodeError, Reader, Writer};
+use record::Uuid;
+use record::planted::{self, Bug};
+
+use super::member;
+use super::member::{MemberId, is_same_place};
+use super::quorum_status::{Replica, Standing, Status};
+
+/// The members of the quorum, as one node knows them.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Roster {
+    /// The node itself, with its present endpoints.
+    pub own: Voter,
+    /// The directory id that the node had when it first became a member. A recovery gives it another one in the quorum.
+    pub first_directory: Uuid,
+    /// `true` if the node has moved, and has found that no process with its identity listens at its old address.
+    pub has_vacated: bool,
+    /// The members that vote.
+    pub voters: Vec<Voter>,
+    /// The members that replicate the log but don't vote.
+    pub learners: Vec<Voter>,
+    /// The age of the node's knowledge, and its contact with the others.
+    pub standing: Standing,
+}
+
+/// The conclusion of a node from the roster of another node of its cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// Nothing keeps the node from going on. If it is behind, Raft brings it up to date.
+    Current,
+    /// The node could decide by a list of voters or a log that the cluster has left behind. It must join as a new
+    /// member.
+    Outdated,
+    /// The quorum no longer has the node. It must join as a new member.
+    Forgotten,
+    /// The quorum has taken another process with a copy of the node's directory, at another address.
+    Displaced,
+    /// The node's directory is a copy of that of the other node, which runs.
+    Copy,
+}
+
+impl Roster {
+    /// Returns the roster of the running node `own`, whose quorum is in the state `status`.
+    pub fn of(status: &Status, own: Voter, first_directory: Uuid) -> Roster {
+        let members = |replicas: &[Replica]| replicas.iter().map(|replica| replica.member.clone()).collect();
+        let (voters, learners) = (members(&status.voters), members(&status.learners));
+        Roster { own, first_directory, has_vacated: false, voters, learners, standing: status.standing.clone() }
+    }
+
+    /// Returns what the node with this roster must conclude from `theirs`.
+    pub fn judge(&self, theirs: &Roster) -> Verdict {
+        if planted::is(Bug::OwnVotersAreTrusted) || planted::is(Bug::CopiesAreTaken) {
+            return Verdict::Current;
+        }
+        if theirs.own.node == self.own.node && theirs.first_directory == self.first_directory {
+            return if self.is_copy_of(theirs) { Verdict::Copy } else { Verdict::Current };
+        }
+        let Some(listed) = theirs.member(self.id()) else {
+            // A sole voter would elect itself, so it can't wait until the others have a leader.
+            let is_replaced = self.votes_alone() && theirs.members().any(|member| member.node == self.own.node);
+            let is_forgotten =
+                (theirs.standing.is_active || is_replaced) && !self.has_outlived(theirs) && self.is_left_behind(theirs);
+            return if is_forgotten { Verdict::Forgotten } else { Verdict::Current };
+        };
+        let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;
+        // A backup from before a move is at an address that its own list has, and that the leader is about to commit.
+        let is_here = |moved: &Voter| MemberId::from(moved) == self.id() && is_same_place(moved, &self.own);
+        let is_moving_here = theirs.standing.moved.iter().any(is_here);
+        if self.is_outdated_by(theirs) {
+            Verdict::Outdated
+        } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
+            Verdict::Displaced
+        } else {
+            Verdict::Current
+        }
+    }
+
+    /// Returns the identity of the node in the quorum.
+    pub fn id(&self) -> MemberId {
+        MemberId::from(&self.own)
+    }
+
+    /// Returns the voters, then the learners.
+    pub fn members(&self) -> impl Iterator<Item = &Voter> {
+        self.voters.iter().chain(&self.learners)
+    }
+
+    /// Returns the member with this identity.
+    pub fn member(&self, id: MemberId) -> Option<&Voter> {
+        self.members().find(|member| MemberId::from(*member) == id)
+    }
+
+    /// Returns whether the node is the only voter, so that it needs nobody to decide.
+    pub fn votes_alone(&self) -> bool {
+        self.has_voters(&[self.id()])
+    }
+
+    /// Returns the node with the endpoints that its list of members has, if it is at another address now.
+    pub fn former_self(&self) -> Option<&Voter> {
+        self.member(self.id()).filter(|listed| !is_same_place(listed, &self.own))
+    }
+
+    /// Returns whether the node has become a new member since it first joined, as it does in a recovery of the quorum.
+    pub fn is_renewed(&self) -> bool {
+        self.own.directory != self.first_directory
+    }
+
+    /// Returns whether the voters are exactly those in `ids`, which are sorted.
+    pub(crate) fn has_voters(&self, ids: &[MemberId]) -> bool {
+        self.voters.iter().map(MemberId::from).eq(ids.iter().copied())
+    }
+
+    fn has_voters_of(&self, other: &Roster) -> bool {
+        self.voters.iter().map(MemberId::from).eq(other.voters.iter().map(MemberId::from))
+    }
+
+    fn has_older_voters_than(&self, theirs: &Roster) -> bool {
+        !self.has_voters_of(theirs) && theirs.standing.voters_since > self.standing.voters_since
+    }
+
+    /// Returns whether this node has to give way to `twin`, which has the same directory.
+    fn is_copy_of(&self, twin: &Roster) -> bool {
+        let has_better_right =
+            twin.standing.is_settled || (twin.former_self().is_none() && self.former_self().is_some());
+        !is_same_place(&self.own, &twin.own) && !self.standing.is_settled && has_better_right
+    }
+
+    /// Returns whether this node could decide although `theirs`, which has the node as a member, shows that it must
+    /// not.
+    fn is_outdated_by(&self, theirs: &Roster) -> bool {
+        let (own, other) = (&self.standing, &theirs.standing);
+        match (self.votes_alone(), self.has_voters_of(theirs)) {
+            // Everything that a sole voter has ever committed is in its log, unless the log went back in time.
+            (true, true) => other.applied > own.stored,
+            // A member that is only behind has its list from before this node's.
+            (true, false) => other.applied >= own.voters_since,
+            // Two lists for one index of the log: both sides have decided apart.
+            (false, _) => {
+                self.has_older_voters_than(theirs) && own.applied >= other.voters_since && theirs.voters.len() > 1
+            }
+        }
+    }
+
+    /// Returns whether `theirs` is a roster of the quorum that this node has left in a recovery.
+    fn has_outlived(&self, theirs: &Roster) -> bool {
+        let was_self = |member: &Voter| {
+            member.node == self.own.node && (member.directory == self.first_directory || self.votes_alone())
+        };
+        self.is_renewed() && theirs.members().any(was_self)
+    }
+
+    /// Returns whether the leader with the roster `theirs`, which lacks this node, is the later one. An old backup that
+    /// has elected itself lacks this node, too.
+    fn is_left_behind(&self, theirs: &Roster) -> bool {
+        let has_older_voters = self.has_older_voters_than(theirs);
+        if self.standing.has_leader && !self.votes_alone() {
+            return has_older_voters && (theirs.voters.len() > 1 || theirs.is_renewed());
+        }
+        let is_removed = self.has_voters_of(theirs) && theirs.standing.applied > self.standing.applied;
+        let is_stranger = |voter: &Voter| self.member(MemberId::from(voter)).is_none();
+        let is_recovered = theirs.is_renewed() && theirs.voters.iter().all(is_stranger);
+        has_older_voters || is_removed || is_recovered
+    }
+
+    /// Encodes the roster for another node, without [`Standing::silent`].
+    pub fn encode(&self) -> Vec<u8> {
+        let Standing { applied, stored, voters_since, is_active, has_leader, is_settled, moved, .. } = &self.standing;
+        let mut w = Writer::new();
+        member::put_member(&mut w, &self.own);
+        w.uuid(self.first_directory);
+        [&self.voters, &self.learners, moved].into_iter().for_each(|members| w.list(members, member::put_member));
+        [applied, stored, voters_since].into_iter().for_each(|index| w.u64(*index));
+        [&self.has_vacated, is_active, has_leader, is_settled].into_iter().for_each(|flag| w.bool(*flag));
+        w.into_bytes()
+    }
+
+    /// Decodes a roster that [`Roster::encode`] encoded. Skips bytes at the end, so that later versions can add fields.
+    pub fn decode(bytes: &[u8]) -> Result<Roster, DecodeError> {
+        let mut r = Reader::new(bytes);
+        let (own, first_directory) = (member::member(&mut r)?, r.uuid()?);
+        let (voters, learners, moved) = (r.list(member::member)?, r.list(member::member)?, r.list(member::member)?);
+        let (applied, stored, voters_since) = (r.u64()?, r.u64()?, r.u64()?);
+        let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
+        let silent = Vec::new();
+        let standing = Standing { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent };
+        Ok(Roster { own, first_directory, has_vacated, voters, learners, standing })
+    }
+}

@@ -1,0 +1,60 @@
+//! Reads the roster of a stopped node from its files, so that it can ask other nodes before it takes part in the
+//! quorum.
+
+use std::path::Path;
+
+use host::Disk;
+use metadata::{Voter, VoterEndpoint};
+use raft::eraftpb::{ConfChangeType, ConfChangeV2, ConfState, EntryType};
+use record::Uuid;
+
+use super::open;
+use super::open::{Files, Options};
+use crate::membership::change;
+use crate::membership::quorum_status::Standing;
+use crate::membership::roster::Roster;
+use crate::storage::state_file;
+
+impl Roster {
+    /// Returns the roster in the directory of cluster metadata `dir`, for a node that has `endpoints` now. Changes no
+    /// file.
+    ///
+    /// Returns `None` if the directory has no readable state in the present format. Opening the quorum creates or
+    /// converts the files then, or reports their damage.
+    pub fn stored(disk: &Disk, dir: &Path, endpoints: Vec<VoterEndpoint>, first_directory: Uuid) -> Option<Roster> {
+        let files = Files::new(disk, dir);
+        let (identity, mut applied) = state_file::read_members(disk, &files.state).ok()?;
+        let (hard_state, entries) = files.read_journal(applied.position).ok()?;
+        let stored = applied.position.index + entries.len() as u64;
+        let committed = entries.iter().filter(|entry| entry.index <= hard_state.commit);
+        for entry in committed.filter(|entry| entry.entry_type != EntryType::EntryNormal) {
+            let change = change::Committed::decode(entry).ok()?;
+            let conf_state = after(&applied.conf_state, &change.engine);
+            applied.change_members(entry.index, conf_state, change.member);
+        }
+        let voters_since = applied.voters_since;
+        Some(Roster {
+            own: open::member(&Options::new(identity.node, endpoints), identity.directory),
+            first_directory,
+            has_vacated: false,
+            voters: applied.voters().map(|voter| Voter::clone(voter)).collect(),
+            learners: applied.learners().map(|learner| Voter::clone(learner)).collect(),
+            standing: Standing { applied: hard_state.commit, stored, voters_since, ..Standing::default() },
+        })
+    }
+}
+
+/// Returns the voters and learners after `change`. An exchange of voters counts from its first entry on.
+fn after(before: &ConfState, change: &ConfChangeV2) -> ConfState {
+    let (mut voters, mut learners) = (before.voters.clone(), [&before.learners[..], &before.learners_next].concat());
+    for single in &change.changes {
+        voters.retain(|number| *number != single.node_id);
+        learners.retain(|number| *number != single.node_id);
+        match single.change_type {
+            ConfChangeType::AddNode => voters.push(single.node_id),
+            ConfChangeType::AddLearnerNode => learners.push(single.node_id),
+            ConfChangeType::RemoveNode => {}
+        }
+    }
+    (voters, learners).into()
+}
