@@ -1,4 +1,4 @@
-//! Administration of topics, groups, configs, access rules and records, and descriptions of the cluster.
+//! Administration of topics, groups, configs, ACLs and records, and descriptions of the cluster.
 
 mod acls;
 mod authorized_operations;
@@ -47,7 +47,7 @@ pub use transactions::{OpenTransaction, TransactionDescription, TransactionListi
 use crate::topic_partition::{no_leader, no_such_partition};
 use crate::{CallError, Client, Cluster, Isolation, Outcomes, Refusal, RequestError, Topic, TopicPartition};
 
-/// A client for administration requests: about topics, groups, configs, access rules, records and the cluster. Clones are cheap.
+/// A client for administration requests: about topics, groups, configs, ACLs, records and the cluster. Clones are cheap.
 #[derive(Clone)]
 pub struct Admin {
     client: Client,
@@ -187,6 +187,7 @@ impl Admin {
             timeout_ms: self.timeout_ms(),
         };
         let frame = self.client.any_connection().await?.call(&request).await?;
+        // A new topic of the same name has another id and other leaders.
         topics.iter().for_each(|topic| self.client.forget_topic(topic));
         let response = frame.read::<DeleteTopicsResponse<'_>>()?;
         let outcomes = response.responses.iter();
@@ -262,6 +263,7 @@ impl Admin {
             let passes = |outcome: &Result<OffsetFound, Refusal>| {
                 in_time && outcome.as_ref().is_err_and(|refusal| refusal.code.is_retriable())
             };
+            // Temporary errors are removed, so that the next round repeats their lookups.
             found.iter_mut().for_each(|outcome| *outcome = outcome.take().filter(|outcome| !passes(outcome)));
             if found.iter().all(Option::is_some) || !in_time {
                 let outcome = |((partition, _), found): (&(TopicPartition, _), Option<_>)| {
@@ -269,6 +271,7 @@ impl Admin {
                 };
                 return Ok(wanted.iter().zip(found).map(outcome).collect());
             }
+            // The cached leaders may be the cause, so the next round requests them again.
             wanted.iter().for_each(|(partition, _)| self.client.forget_topic(&partition.topic));
             self.client.back_off().await;
         }

@@ -276,6 +276,7 @@ impl Client {
 
     fn remember(&self, answered: &ClusterMetadata) {
         let mut known = self.known();
+        // An empty list must not cost the client the addresses that it knows.
         if !answered.cluster.brokers.is_empty() {
             known.brokers = metadata::addresses(&answered.cluster);
         }
@@ -361,6 +362,7 @@ impl Client {
         if let Some(address) = &self.pinned {
             return self.connection(address, Purpose::Requests).await;
         }
+        // The bootstrap addresses come last: they lead to the cluster when all known brokers have moved.
         let mut addresses = self.known().addresses();
         addresses.extend(self.shared.bootstrap.iter().cloned());
         let mut first_error = None;
@@ -386,11 +388,13 @@ impl Client {
     }
 
     async fn connection(&self, address: &Address, purpose: Purpose) -> Result<Arc<Connection>, ConnectError> {
+        // The map's lock ends with this line, so that a slow connect delays only the users of this slot.
         let slot = Arc::clone(lock(&self.shared.slots).entry((address.clone(), purpose)).or_default());
         let begun = Instant::now();
         let mut slot = slot.lock().await;
         match &*slot {
             SlotState::Open(connection) if connection.is_open() => return Ok(Arc::clone(connection)),
+            // Tasks that waited for a failed attempt share its error, instead of each waiting for a timeout in turn.
             SlotState::Failed(at, error) if *at >= begun || at.elapsed() < self.config().retry_backoff => {
                 return Err(error.clone());
             }

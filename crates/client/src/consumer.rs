@@ -115,6 +115,7 @@ impl Consumer {
             return Err(no_such_partition(&named(missing)).into());
         }
         let partitions: Vec<TopicPartition> = partitions.into_iter().map(named).collect();
+        // The last wait: nothing is changed before it, so that an error or a cancellation assigns nothing.
         let found = self.positions(&partitions, start).await?;
         let topic: Arc<str> = topic.into();
         for (partition, (position, end)) in partitions.iter().zip(found) {
@@ -158,6 +159,7 @@ impl Consumer {
     /// Stops reading these partitions and drops their fetched records.
     pub(crate) fn remove(&mut self, partitions: &[TopicPartition]) {
         let removed: HashSet<&TopicPartition> = partitions.iter().collect();
+        // Backwards, because `swap_remove` moves the last reader to `index`.
         for index in (0..self.partitions.len()).rev() {
             if removed.contains(&self.partitions[index].topic_partition()) {
                 self.drop_decoded(index);
@@ -210,6 +212,7 @@ impl Consumer {
     /// Pauses a partition: no call returns its records until it is resumed. Returns `false` if the partition is not assigned.
     pub fn pause(&mut self, partition: &TopicPartition) -> bool {
         let Some(index) = self.index_of(partition) else { return false };
+        // Read before the decoded records are dropped, so that they are fetched again after `resume`.
         let (position, token) = (self.position_of(index), self.token());
         self.drop_decoded(index);
         self.partitions[index].rewind(token, position);
@@ -239,6 +242,7 @@ impl Consumer {
             if let Some(record) = self.next_now() {
                 return Ok(Some(record));
             }
+            // Only after all records before the damage were returned.
             if let Some(damaged) = self.damaged.take() {
                 return Err(damaged);
             }
@@ -287,6 +291,7 @@ impl Consumer {
             }
             Err(damage) => {
                 let (partition, offset) = (reader.topic_partition(), reader.position());
+                // The new token drops responses under way, which would continue behind the damage.
                 reader.rewind(self.next_token, offset);
                 self.next_token += 1;
                 self.damaged = Some(PollError::Corrupt { partition, offset, damage });
@@ -303,6 +308,7 @@ impl Consumer {
     fn position_of(&self, index: usize) -> Offset {
         let reader = &self.partitions[index];
         let decoded = self.decoded.front().filter(|_| self.decoded_of == reader.token);
+        // The reader is ahead of the caller by the records that are decoded but not returned.
         decoded.map_or(reader.position(), |record| record.offset)
     }
 

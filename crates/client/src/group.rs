@@ -133,6 +133,7 @@ impl GroupConsumer {
             }
             let shared = Arc::clone(&self.shared);
             let news = shared.until(|state| state.has_news().then_some(()));
+            // Biased: a change of the assignment goes before records, which may belong to a revoked partition.
             tokio::select! {
                 biased;
                 () = news => {}
@@ -148,6 +149,7 @@ impl GroupConsumer {
 
     /// Returns the next record if it has arrived already and no change of the member's partitions comes first.
     pub fn next_now(&mut self) -> Option<ConsumerRecord> {
+        // Only atomics here: this runs for each record, and takes neither a lock nor the time.
         self.shared.polls.fetch_add(1, Ordering::Relaxed);
         if self.shared.has_news.load(Ordering::Acquire) { None } else { self.consumer.next_now() }
     }
@@ -178,6 +180,7 @@ impl GroupConsumer {
     /// Handles the changes that the background tasks have for the caller, such as new or revoked partitions. Returns the first
     /// event that the caller must see.
     fn take_news(&mut self) -> Result<Option<GroupEvent>, GroupError> {
+        // Cleared before the state is read, so that a change in between sets the flag again.
         self.shared.has_news.store(false, Ordering::Release);
         loop {
             let (step, auto_commit, over) = self.shared.with_state(|state| {
@@ -200,11 +203,13 @@ impl GroupConsumer {
                 }
                 Some(CallerStep::GiveUp(partitions)) => {
                     if self.config.auto_commit.is_some() {
+                        // Before `remove`, which drops the positions.
                         self.queue_positions(Some(&partitions));
                     }
                     self.remove(&partitions);
                     self.shared.update(member_state::MemberState::give_up);
                 }
+                // No commit: another member may have read on already.
                 Some(CallerStep::Drop(partitions)) => {
                     self.remove(&partitions);
                     self.shared.update(|_| ());
@@ -395,6 +400,7 @@ impl GroupConsumer {
     /// The last positions were not committed.
     pub async fn close(mut self, timeout: Duration) -> Result<(), GroupError> {
         let deadline = Instant::now() + timeout;
+        // The commit comes before `closing`, because the broker takes it only from a member.
         let is_member = self.shared.with_state(|state| state.membership.is_some());
         let mut committed = Ok(());
         if self.config.auto_commit.is_some() && is_member {

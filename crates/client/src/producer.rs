@@ -95,6 +95,7 @@ impl Producer {
     }
 
     fn start(client: Client, config: ProducerConfig, transaction: Option<Arc<TransactionScope>>) -> Producer {
+        // A permit stands for a byte, and tokio takes at most `u32::MAX` permits at a time.
         let buffer_bytes = config.buffer_bytes.min(Semaphore::MAX_PERMITS).min(u32::MAX as usize);
         let mut queues = Queues::new(&config);
         if let Some(transaction) = &transaction {
@@ -133,6 +134,7 @@ impl Producer {
         }
         let blocked = |reason| move |_| SendError::Blocked { reason, after: config.max_block };
         let deadline = Instant::now() + config.max_block;
+        // A statement of its own, so that the lock isn't held during the wait below.
         let known = self.shared.queues().partition_count(record.topic);
         let count = match known {
             Some(count) => count,
@@ -192,10 +194,12 @@ impl Producer {
     /// # Errors
     /// A batch was not delivered. Returns the first such error.
     pub async fn flush(&self) -> Result<(), SendError> {
+        // Only the batches so far, so that the flush ends even while other clones go on sending.
         let unfinished = self.shared.queues().seal_all();
         self.shared.work.notify_one();
         let mut first_failure = Ok(());
         for batch in unfinished {
+            // A failure doesn't end the wait: the caller relies on every record having a result.
             first_failure = first_failure.and(delivery::wait_for_all(batch).await);
         }
         first_failure

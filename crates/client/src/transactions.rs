@@ -106,6 +106,7 @@ impl TransactionalProducer {
     async fn finish(&mut self) -> Result<(), RequestError> {
         if let LeftToDo::End { committed } = self.left_to_do {
             if let Some(last) = &self.last {
+                // A partition that is added after EndTxn would begin a new transaction.
                 last.close().await;
             }
             match requests::end(&self.coordinator, self.identity, committed, self.has_own_epochs).await? {
@@ -168,6 +169,7 @@ impl Transaction<'_> {
         if offsets.is_empty() {
             return Ok(());
         }
+        // Before the request, which the coordinator may carry out even if its response is lost.
         self.has_begun.store(true, Ordering::Relaxed);
         let TransactionalProducer { coordinator, identity, has_own_epochs, .. } = &*self.producer;
         let stored = match consumer.member() {
@@ -212,6 +214,7 @@ impl Transaction<'_> {
     async fn end(mut self, committed: bool) -> Result<(), TransactionError> {
         self.records.abandon();
         if std::mem::take(self.has_begun.get_mut()) {
+            // Stored before the request, so that after a cancellation the next `begin` ends it in the same way.
             self.producer.left_to_do = LeftToDo::End { committed };
             self.producer.finish().await?;
         }
@@ -223,6 +226,7 @@ impl Drop for Transaction<'_> {
     fn drop(&mut self) {
         self.records.abandon();
         if *self.has_begun.get_mut() {
+            // A drop can't wait for a response, so the abort is left to the next `begin`.
             self.producer.left_to_do = LeftToDo::End { committed: false };
         }
     }

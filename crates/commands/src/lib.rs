@@ -54,7 +54,7 @@ Exit codes:
   2  wrong usage
   3  no broker can be reached, or it does not respond
   4  the topic, partition or group does not exist, or already exists
-  78 the cluster has rules about access that the broker would ignore: change its settings or the rules before the next `ottla serve`
+  78 the cluster has ACLs that the broker would ignore: change its settings or the ACLs before the next `ottla serve`
   130, 143  Ctrl-C or SIGTERM ended the command before it was finished";
 
 /// A Kafka-compatible broker and its tools.

@@ -101,6 +101,7 @@ impl<'a> Layers<'a> {
 
     /// Returns all configs of `topic`, with their values and sources.
     pub fn topic(&self, topic: &'a Topic) -> Vec<Described<'a>> {
+        // Kafka lists an internal key only if it is set.
         let keys = topic::KEYS.iter().filter(|key| !key.info.internal || topic.configs.value(key.info.name).is_some());
         keys.map(|key| self.topic_key(&key.info, &topic.configs)).collect()
     }
@@ -216,6 +217,7 @@ impl<'a> Layers<'a> {
 
     /// Removes the values that config providers have filled in. Clients see such a config as a password.
     fn without_provided(&self, mut described: Described<'a>) -> Described<'a> {
+        // Providers fill in only settings of the startup; a dynamic value of the same key may be shown.
         let is_provided = |name, source| source == Source::StaticBroker && self.config.provided.has(name);
         for synonym in described.synonyms.iter_mut().filter(|synonym| is_provided(synonym.name, synonym.source)) {
             synonym.value = None;

@@ -38,6 +38,7 @@ impl Config {
     /// A value is invalid, contradicts another one, or asks for something that Ottla lacks.
     pub fn load(sources: &Sources) -> Result<Loaded, ConfigError> {
         let gathered = gather(sources)?;
+        // Values of config providers may be secrets, so they are removed from every error and warning.
         let provided = gathered.provided.clone();
         let mut loaded = Config::combine(sources, gathered).map_err(|error| provided.hide_in_error(error))?;
         loaded.warnings.iter_mut().for_each(|warning| provided.hide_in_warning(warning));
@@ -62,23 +63,28 @@ impl Config {
         loaded.warnings.extend(loaded.config.authorization.resolve(&loaded.config.originals)?);
         loaded.config.resolve_id()?;
         loaded.config.resolve_log_dirs();
+        // After `resolve_id`, which must see only the names that the operator has set.
         loaded.config.copy_id_to_both_names();
         if !sources.data_dirs.is_empty() {
             loaded.replace_log_dirs(&sources.data_dirs);
         }
+        // Both steps need the final directories, so they come after `--data`.
         loaded.config.resolve_metadata_dir();
         loaded.config.check_cordoned()?;
         if let Some(address) = &sources.listen {
             loaded.config.unresolved.listeners.replace(address);
+            // DescribeConfigs reads `originals`, and must show what the option has put in force.
             loaded.config.originals.insert("listeners".to_owned(), format!("PLAINTEXT://{address}"));
         }
         if sources.durable {
             loaded.config.topic_defaults.flush_messages = 1;
             loaded.config.originals.insert("log.flush.interval.messages".to_owned(), "1".to_owned());
         }
+        // The finest unit takes precedence whatever the order of the keys, so all must be read first.
         loaded.config.resolve_times();
         loaded.config.limit_group_records();
         loaded.config.groups.check()?;
+        // The listeners are resolved with the protection of the options, and all later checks need them.
         loaded.config.unresolved.listeners.encrypts_all = sources.encrypt;
         loaded.config.unresolved.listeners.authenticates_all = sources.authenticate;
         loaded.config.unresolved.listeners.is_without_clients = !loaded.config.cluster.roles.broker;
@@ -88,6 +94,7 @@ impl Config {
         loaded.config.check_protocol_between_brokers()?;
         loaded.config.check_unused(doubtful, has_own_listeners, &mut loaded.warnings)?;
         loaded.warnings.extend(loaded.config.zookeeper_warning());
+        // Variables that aren't read must not leave a listener open which the operator believes protected.
         if !sources.obeys_variables() {
             loaded.warnings.extend(environment::check_unread(sources, &loaded.config)?);
         }
@@ -172,6 +179,7 @@ impl Loaded {
             }
             Err(error) => return Err(error),
         };
+        // A node that is only a broker connects to this listener of others, and doesn't open it.
         cluster.controller_listeners = if cluster.roles.controller { controllers } else { Vec::new() };
         if let Some(listener) = listeners.first().filter(|_| !cluster.roles.broker)
             && !cluster.controller_listeners.is_empty()
@@ -183,6 +191,7 @@ impl Loaded {
         let between = naming.between_brokers(listeners).or(cluster.controller_listeners.first());
         let (name, protocol) = between
             .map_or(("PLAINTEXT", SecurityProtocol::Plaintext), |listener| (&listener.name, listener.protocol()));
+        // Kafka's keys name controllers, whereas `--join` names listeners for brokers.
         let (named, protocol) = first_controller.filter(|_| sources.join.is_empty()).unwrap_or((name, protocol));
         (cluster.named_listener, cluster.named_protocol) = (named.to_ascii_uppercase(), protocol);
         if let Some(wanted) =

@@ -55,7 +55,7 @@ pub struct Config {
     /// The addresses on which the node accepts clients (`listeners`), each with its entry of `advertised.listeners`. Listeners
     /// for controllers are left out.
     pub listeners: Vec<Listener>,
-    /// The number of event loops, threads that serve connections (`num.network.threads`); by default one per core.
+    /// The number of event loops (`num.network.threads`); by default one per core.
     pub loops: usize,
     /// The number of partitions of a topic that is created without a number of partitions (`num.partitions`).
     pub num_partitions: i32,
@@ -104,7 +104,7 @@ pub struct Config {
     pub audit: Audit,
     /// The windows over which the quotas of clients are measured.
     pub quotas: QuotaWindows,
-    /// The use of access rules (`authorizer.class.name`).
+    /// The use of ACLs (`authorizer.class.name`).
     pub authorization: Authorization,
     /// The JAAS file that `KAFKA_OPTS` names; `None` without one.
     pub login_file: Option<LoginFile>,

@@ -1,4 +1,4 @@
-//! Requests for access rules, the entries of access control lists (ACLs).
+//! Requests that create, describe, delete and check ACLs.
 
 use std::net::IpAddr;
 
@@ -34,15 +34,15 @@ pub struct AccessQuestion {
 pub struct AccessDecision {
     /// `true` if the principal may use the operation.
     pub is_allowed: bool,
-    /// The access rule that decides, or another reason, as a phrase.
+    /// The ACL that decides, or another reason, as a phrase.
     pub reason: String,
 }
 
 impl Admin {
-    /// Adds access rules. Each has a result of its own. A rule that exists already is not added again.
+    /// Adds ACLs. Each has a result of its own. An ACL that exists already is not added again.
     ///
     /// # Errors
-    /// The broker did not respond. Some of the rules may have been added.
+    /// The broker did not respond. Some of the ACLs may have been added.
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<Outcomes<Acl, ()>, RequestError> {
         let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
         let frame = self.client.any_connection().await?.call(&request).await?;
@@ -54,7 +54,7 @@ impl Admin {
         Ok(acls.iter().zip(&response.results).map(outcome).collect())
     }
 
-    /// Returns the access rules that match `filter`, by resource. Leaves out rules with words that this client doesn't know.
+    /// Returns the ACLs that match `filter`, by resource. Leaves out ACLs with words that this client doesn't know.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -86,10 +86,10 @@ impl Admin {
         Ok(response.resources.iter().flat_map(of_resource).collect())
     }
 
-    /// Removes the access rules that match `filters`, and returns them for each filter.
+    /// Removes the ACLs that match `filters`, and returns them for each filter.
     ///
     /// # Errors
-    /// The broker did not respond. Some of the rules may have been removed.
+    /// The broker did not respond. Some of the ACLs may have been removed.
     pub async fn delete_acls(&self, filters: &[AclFilter]) -> Result<Outcomes<AclFilter, Vec<Acl>>, RequestError> {
         let request = DeleteAclsRequest { filters: filters.iter().map(in_request).collect() };
         let frame = self.client.any_connection().await?.call(&request).await?;

@@ -24,6 +24,7 @@ impl Admin {
         for result in response.results.iter() {
             Refusal::check_with(result.error_code, result.error_message, || format!("topic `{}`", result.name))?;
         }
+        // The cached metadata lacks the new partitions.
         self.client.forget_topic(topic);
         Ok(())
     }

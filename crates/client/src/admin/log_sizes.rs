@@ -99,6 +99,7 @@ impl Admin {
         let mut described = BTreeMap::new();
         for dir in response.results.iter() {
             for partition in dir.topics.iter().flat_map(|topic| topic.partitions.to_vec()) {
+                // A future replica is the unfinished copy of a move to another log directory (KIP-113).
                 if !partition.is_future_key {
                     described.insert(PartitionIndex(partition.partition_index), description(&partition));
                 }

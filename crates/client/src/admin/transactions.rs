@@ -75,6 +75,7 @@ impl Admin {
     /// A broker refused or did not respond.
     pub async fn list_transactions(&self) -> Result<Vec<TransactionListing>, RequestError> {
         let mut listed = Vec::new();
+        // Each broker knows only the transactional ids that it coordinates.
         for broker in self.describe_cluster().await?.brokers {
             let connection = self.client.broker_connection(broker.id).await?;
             let frame = connection.call(&ListTransactionsRequest::default()).await?;

@@ -28,6 +28,7 @@ impl AbortedTransactions {
             self.under_way.insert(producer);
             self.to_come.pop_front();
         }
+        // The marker ends the aborted transaction; later batches of the producer belong to another one.
         if header.attributes.is_control() && is_abort(batch, scratch) {
             self.under_way.remove(&header.producer_id);
         }

@@ -27,6 +27,7 @@ impl Consumer {
             return Ok(false);
         }
         let wake = self.wake(now);
+        // Both branches are safe to cancel, and a result is handled without another wait, so none is lost.
         let done = tokio::select! {
             Some(joined) = self.tasks.join_next() => joined.expect("a task does not panic and is not cancelled"),
             () = sleep_until(wake) => return Ok(true),

@@ -15,7 +15,6 @@ pub(super) struct WantedRecords {
     pub(super) from: Offset,
     /// The offset after the last wanted record; `None` without a limit.
     pub(super) end: Option<Offset>,
-    /// `true` to verify the checksum of the batch.
     pub(super) check_crc: bool,
 }
 
@@ -36,6 +35,7 @@ pub(super) fn decode_batch(
     if span.check_crc && !batch.crc_ok() {
         return Err(Damage::Checksum);
     }
+    // Transaction markers take offsets, but are no records for the caller.
     if batch.header().attributes.is_control() {
         return Ok(());
     }
@@ -45,6 +45,7 @@ pub(super) fn decode_batch(
     let limits = Limits { max_ratio: usize::MAX, ..Limits::default() };
     for record in batch.records(&limits, scratch)? {
         let record = record?;
+        // Brokers send whole batches, so the first one may begin before the fetch offset.
         if span.contains(record.offset) {
             parts.push(arena.keep(&record));
         }

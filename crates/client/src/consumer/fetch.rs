@@ -76,6 +76,7 @@ impl Consumer {
                 continue;
             };
             let (token, leader, epoch) = (reader.token, partition.leader, partition.leader_epoch);
+            // A new leader may lack records that were read, so it is checked before the next fetch (KIP-320).
             if epoch != reader.leader_epoch && reader.last_epoch() != LeaderEpoch::NONE {
                 found.changed.push(LeaderChange { token, leader, epoch });
             } else if !self.fetching_from.contains(&leader) {
@@ -127,6 +128,7 @@ impl Consumer {
             return if session.refused(refusal.code) { Ok(Vec::new()) } else { Err(refusal.into()) };
         }
         session.answered(response.session_id);
+        // The response has either names or ids of topics, depending on its version.
         let by_name = wanted.iter().map(|wanted| ((&*wanted.topic, TopicId::ZERO, wanted.partition.0), wanted));
         let by_id = wanted.iter().map(|wanted| (("", wanted.topic_id, wanted.partition.0), wanted));
         let wanted: HashMap<(&str, TopicId, i32), &FetchTarget> = by_name.chain(by_id).collect();
@@ -150,6 +152,7 @@ impl Consumer {
 
     fn take_records(&mut self, wanted: &FetchTarget, data: &PartitionData<'_>, frame: &ResponseFrame) {
         let is_it = |reader: &&mut PartitionReader| reader.token == wanted.token && reader.awaits(wanted.leader_epoch);
+        // Without such a reader, the partition was moved or removed meanwhile, and the records are stale.
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
         reader.high_watermark = Offset(data.high_watermark);
         let bytes = data.records.and_then(|records| records.bytes()).unwrap_or_default();

@@ -59,6 +59,7 @@ impl Session {
         let value = |wanted: &FetchTarget| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
         let is_other_topic =
             |wanted: &FetchTarget| self.kept.get(&key(wanted)).is_some_and(|kept| kept.0 != wanted.topic_id);
+        // A topic was created again under its name, and the broker's session has the old id.
         if wanted.iter().any(is_other_topic) {
             self.epoch = 0;
         }
@@ -94,6 +95,7 @@ impl Session {
     /// Records that the broker refused the whole Fetch request. Returns whether the request may succeed in a new session.
     pub(super) fn refused(&mut self, code: ErrorCode) -> bool {
         let had_one = self.id != 0;
+        // Otherwise the id stays: with epoch 0, it makes the broker close the old session.
         if code == ErrorCode::FETCH_SESSION_ID_NOT_FOUND {
             self.id = 0;
         }

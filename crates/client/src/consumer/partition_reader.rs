@@ -185,6 +185,7 @@ impl PartitionReader {
                 break;
             };
             let header = batch.header();
+            // By the header, not by the records: compaction may have removed the last ones of a batch.
             if header.next_offset() > self.fetch_offset {
                 self.fetch_offset = header.next_offset();
                 self.last_epoch = header.partition_leader_epoch;
@@ -216,6 +217,7 @@ impl PartitionReader {
                 if !arrived.aborted.skips(&batch, scratch) {
                     decode_batch(&batch, span, (&self.topic, self.partition), scratch, out)?;
                 }
+                // Also behind aborted batches and markers, which give the caller no records.
                 self.position = next_offset;
             }
             // The decoded batch is no longer borrowed from here on, so the bytes can be replaced by the rest.

@@ -22,7 +22,6 @@ pub(crate) struct InvalidMetadata;
 /// The subscription of a member, as the member that assigns sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MemberSubscription {
-    /// The names of the topics that the member subscribes to.
     pub(crate) topics: Vec<String>,
     /// The data that the member's assignor needs, in a format of its own, such as the member's last partitions.
     pub(crate) user_data: Option<Vec<u8>>,

@@ -102,6 +102,7 @@ fn read_fetched(
             found.extend(committed(topic.name, told));
         }
     }
+    // From version 8 on, the partitions are listed by group (KIP-709).
     for group in response.groups.iter() {
         Refusal::check(group.error_code, || coordinator.subject())?;
         for topic in group.topics.iter() {
@@ -127,6 +128,7 @@ fn committed(
     (partition, offset, leader_epoch, metadata, code): CommittedPartition<'_>,
 ) -> Option<(TopicPartition, Result<CommittedOffset, Refusal>)> {
     let partition = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(partition) };
+    // Kafka reports a partition without a committed offset as -1, without an error.
     if code.is_none() && offset < 0 {
         return None;
     }

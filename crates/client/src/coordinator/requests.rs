@@ -122,6 +122,7 @@ impl Coordinator {
             if let Some(done) = done(&error).filter(|_| was_silent) {
                 return Ok(done);
             }
+            // Without an error code there was no response, so the broker may have carried the request out.
             was_silent |= error.code().is_none();
             self.handle_error(&error);
             if !passes(&error) || Instant::now() >= deadline {
@@ -173,6 +174,7 @@ fn read_found(
         None => (response.error_code, response.error_message, response.node_id, response.host, response.port),
     };
     Refusal::check_with(code, message.filter(|message| !message.is_empty()), &subject)?;
+    // A broker that has no coordinator to name sends an empty host and port -1.
     let usable = u16::try_from(port).ok().filter(|_| !host.is_empty());
     let nowhere = || Refusal { subject: subject(), code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message: None };
     let address = Address { host: host.to_owned(), port: usable.ok_or_else(nowhere)? };

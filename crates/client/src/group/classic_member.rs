@@ -119,6 +119,7 @@ impl ClassicMember {
                 Ok(()) => {}
                 Err(MembershipEnd::Fatal(error)) => {
                     fail(&self.shared, Arc::clone(&error));
+                    // The instance id of a fenced member belongs to its successor.
                     if !is_fenced(&error) {
                         self.leave("the member cannot go on").await;
                     }
@@ -146,6 +147,7 @@ impl ClassicMember {
             self.leave("the member unsubscribed").await;
         }
         subscribed(&self.shared).await?;
+        // The eager protocol gives all partitions up before the join, so that none has two readers.
         if !self.config.is_cooperative() {
             self.revoke_all().await?;
         }
@@ -201,6 +203,7 @@ impl ClassicMember {
         let code = answered.and_then(|frame| Ok(frame.read::<HeartbeatResponse>()?.error_code));
         match self.handle_error(RequestKind::Heartbeat, code)? {
             ErrorAction::Proceed => self.link.reset_pauses(),
+            // A retry must come no later than a normal heartbeat, or the session could end.
             _ => self.next_heartbeat = Instant::now() + self.link.next_pause().min(self.config.heartbeat_interval),
         }
         self.reason = "the group rebalances";
@@ -273,6 +276,7 @@ impl ClassicMember {
                     .collect(),
                 reason: Some(self.reason.into()),
             };
+            // The broker responds only when all members have joined, which may take the whole rebalance timeout.
             let answered = self.link.call(&request, self.config.max_poll_interval + JOIN_GRACE).await?;
             if let Some(joined) = self.take_joined(answered)? {
                 return Ok(joined);
@@ -293,6 +297,7 @@ impl ClassicMember {
         let response = frame.read::<JoinGroupResponse<'_>>().map_err(MembershipEnd::fatal)?;
         match self.handle_error(RequestKind::Join, Ok(response.error_code))? {
             ErrorAction::Proceed => {}
+            // A new member first gets its id, and then joins with it (KIP-394).
             ErrorAction::RetryWithId => {
                 response.member_id.clone_into(&mut self.member_id);
                 return Ok(None);
@@ -388,6 +393,7 @@ impl ClassicMember {
         let counts = self.count(&joined.members).await?;
         let assignments = super::assignor::assign(assignor, &joined.members, &counts);
         self.counted = Some(counts);
+        // A static leader that returns must not change the assignment, but still watches the counts (KIP-814).
         Ok(if joined.skips { Assignments::new() } else { assignments })
     }
 
@@ -399,6 +405,7 @@ impl ClassicMember {
             instance_id: self.config.instance_id.clone(),
             generation: self.generation,
         };
+        // The new generation is set first, because the commits for revoked partitions must name it.
         let owned = self.shared.update(|state| {
             state.membership = Some(membership);
             state.is_joining = false;

@@ -48,6 +48,7 @@ async fn commit(shared: &Shared, left: &mut BTreeMap<TopicPartition, Uncommitted
     let deadline = Instant::now() + coordinator.client().config().request_timeout;
     let mut not_owned = None;
     for tries in 0.. {
+        // Under one lock, so that no offset of a lost partition is sent with a newer generation.
         let membership = shared.with_state(|state| {
             left.retain(|partition, offset| {
                 let may = state.may_commit(partition, offset);
@@ -69,6 +70,7 @@ async fn commit(shared: &Shared, left: &mut BTreeMap<TopicPartition, Uncommitted
             Err(error) => error,
         };
         coordinator.handle_error(&error);
+        // After a rebalance in which the member kept the partition, the commit succeeds with the new generation.
         let is_between = error.code() == Some(ErrorCode::ILLEGAL_GENERATION)
             && shared.with_state(|state| state.is_between_generations(&membership));
         if !(passes(&error) || is_between) || Instant::now() >= deadline || shared.with_state(|state| state.ended) {

@@ -117,6 +117,7 @@ impl ConsumerMember {
                 Ok(()) => {}
                 Err(MembershipEnd::Fatal(error)) => {
                     fail(&self.shared, Arc::clone(&error));
+                    // The instance id of a fenced member belongs to its successor.
                     if !is_fenced(&error) {
                         self.leave().await;
                     }
@@ -214,6 +215,7 @@ impl ConsumerMember {
         let kept: PartitionsById = common(&self.owned, &known);
         let owned = self.shared.with_state(|state| state.owned());
         let AssignmentDiff { revoked, added } = diff(&owned, &self.named(&known));
+        // Revocations come first: the broker gives a partition to another member only after this one has reported it.
         if !revoked.is_empty() {
             self.hand_over(Change::Revoke(revoked)).await?;
         }
@@ -326,6 +328,7 @@ impl ConsumerMember {
             self.interval = Duration::from_millis(ms);
         }
         self.next_heartbeat = Instant::now() + self.interval;
+        // A response without an assignment means that it hasn't changed.
         if answered.target.is_some() {
             self.target = answered.target;
         }
@@ -367,6 +370,7 @@ impl ConsumerMember {
             server_assignor: config.remote_assignor.as_deref().filter(|_| self.must_send_all),
             topic_partitions: must_send_owned.then(|| self.owned.iter().map(of_topic).collect()),
         };
+        // Before the request: the broker may add the member even if the response is lost.
         self.has_joined = true;
         let answered = self.link.call(&request, Duration::ZERO).await?;
         Ok(answered.and_then(|frame| {

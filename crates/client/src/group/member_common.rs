@@ -126,6 +126,7 @@ impl CoordinatorLink {
     /// Returns whether the caller has not asked for records for the time `longest`.
     pub(super) fn is_overdue(&mut self, longest: Duration) -> bool {
         use std::sync::atomic::Ordering::Relaxed;
+        // A caller that waits for records counts as alive, however long it waits.
         let (polls, is_polling) = (self.shared.polls.load(Relaxed), self.shared.is_polling.load(Relaxed));
         self.watch.is_overdue(polls, is_polling, Instant::now(), longest)
     }

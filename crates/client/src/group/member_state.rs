@@ -207,6 +207,7 @@ impl MemberState {
 
     /// Records that the caller no longer reads the revoked partitions and has queued their offsets.
     pub(super) fn give_up(&mut self) {
+        // The commit under way and the queued one may both have offsets of these partitions.
         let commits = self.taken + u64::from(!self.pending.is_empty());
         if let Some(offer) = self.pending_change.as_mut().filter(|offer| offer.stage == ChangeStage::Announced) {
             offer.stage = ChangeStage::GivenUp { commits };
@@ -266,6 +267,7 @@ impl MemberState {
 
     /// Takes all queued offsets to commit them, unless a commit is under way. [`MemberState::committed`] must follow.
     pub(super) fn take_commits(&mut self) -> Option<CommitBatch> {
+        // One commit at a time, so that a retry never replaces a newer offset.
         let is_due = self.taken == self.done && !self.pending.is_empty();
         is_due.then(|| {
             self.taken += 1;
@@ -285,6 +287,7 @@ impl MemberState {
         outcome: &Result<(), GroupError>,
     ) {
         self.done = self.taken;
+        // A failure doesn't count if a newer offset of the partition is queued.
         let is_current = |partition: &TopicPartition| {
             self.owned.contains_key(partition) && !self.pending.offsets.contains_key(partition)
         };

@@ -51,6 +51,7 @@ impl Shared {
             (changed, state.has_news())
         });
         if has_news {
+            // After the change, so that a caller who sees the flag also finds its cause.
             self.has_news.store(true, Ordering::Release);
         }
         self.changes.send_modify(|changes| *changes += 1);

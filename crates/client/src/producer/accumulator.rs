@@ -94,6 +94,7 @@ impl Queues {
         let queue = self.topics.get_mut(&*topic.name).expect("it was inserted");
         queue.count = topic.partitions.len();
         queue.max_batch_bytes = None;
+        // Queues are never removed, because batches in flight return to them by index.
         let len = queue.count.max(queue.partitions.len());
         queue.partitions.resize_with(len, PartitionQueue::default);
         for (index, partition) in (0..).zip(&mut queue.partitions) {

@@ -164,6 +164,7 @@ impl Batch {
     /// Splits the batch into parts of at most `max_bytes` before compression; a larger record gets a part of its own. The parts
     /// keep the order and the sequence numbers of the records, so that a part that is sent again is stored once.
     pub(super) fn split(mut self, max_bytes: usize) -> Vec<Batch> {
+        // The records exist only in encoded form, so they are read back from the built batch.
         self.build();
         let (max_decompressed_bytes, ratio_free_bytes) = (self.full_len, self.full_len);
         let limits = Limits { max_decompressed_bytes, ratio_free_bytes, ..Limits::default() };
@@ -185,12 +186,14 @@ impl Batch {
             }
             parts.last_mut().expect("there is one with room").append(&record, timestamp, len);
         }
+        // The callers' deliveries wait for this batch; they follow the outcome to their parts.
         delivery::complete(&self.outcome, Outcome::Split(outcomes.into()));
         parts
     }
 
     /// Creates an empty batch that is to get the records of this one from `index` on.
     fn part(&self, index: i64) -> Batch {
+        // The delivery timeout goes on from the time of the whole batch.
         let mut part = Batch::new(self.compression, self.opened);
         part.order = self.order + index.cast_unsigned();
         part.tries = self.tries;
@@ -218,6 +221,7 @@ fn renumber(bytes: &mut [u8], BatchSequence { identity, base_sequence }: BatchSe
     header.producer_epoch = identity.epoch;
     header.base_sequence = base_sequence;
     *head = header.encode();
+    // The checksum covers the producer id, epoch and sequence number.
     let crc = crc32c(&bytes[CRC_COVERS_FROM..]);
     bytes[CRC_AT..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
 }

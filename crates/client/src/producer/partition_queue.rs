@@ -159,9 +159,11 @@ impl PartitionQueue {
         }
         match self.retries.front() {
             Some((not_before, batch)) => {
+                // An earlier batch in flight may still fail, and would then have to go first.
                 let is_first = self.in_flight.iter().all(|(order, _)| *order > batch.order);
                 (is_first && (alone || !self.renumber)).then_some(*not_before)
             }
+            // The next batch begins a new epoch, which would fence the batches in flight.
             None if self.has_gap && !alone => None,
             None => {
                 let waiting = self.waiting.front()?;
@@ -193,6 +195,7 @@ impl PartitionQueue {
                 let mut batch = self.waiting.pop_front()?.batch;
                 batch.order = self.next_order;
                 self.next_order += u64::from(batch.record_count().cast_unsigned());
+                // Numbered only now, so that a batch which expires in the queue leaves no gap.
                 self.number(&mut batch);
                 batch
             }
@@ -242,6 +245,7 @@ impl PartitionQueue {
     }
 
     fn put_back(&mut self, batch: Batch, not_before: Instant) {
+        // Failures arrive in any order, but batches must be sent again in that of their sequence numbers.
         let at = self.retries.partition_point(|(_, other)| other.order < batch.order);
         self.retries.insert(at, (not_before, batch));
     }
@@ -267,7 +271,9 @@ impl PartitionQueue {
         let is_first = self.in_flight.iter().all(|(order, _)| *order >= batch.order)
             && self.retries.front().is_none_or(|(_, other)| other.order > batch.order);
         match code {
+            // An earlier batch has no result yet; this one keeps its number and follows it.
             ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID if !is_first => true,
+            // A new number could store the records twice.
             _ if batch.may_be_stored_in_another => false,
             // Either an earlier batch has failed, or the broker has lost batches that it had stored, as after a power failure.
             // The broker recognizes batches that it still has, so this one is not stored.
@@ -305,6 +311,7 @@ impl PartitionQueue {
     /// Gives the partition a new producer id or epoch if it has none or its sequence numbers have a gap; otherwise the numbers go
     /// on. Returns `false` if no identity is available.
     fn renew_identity(&mut self, fresh: Option<ProducerIdentity>) -> bool {
+        // Batches that may be stored keep their old numbers, by which the broker recognizes duplicates.
         let nothing_old = self.retries.is_empty() || self.renumber;
         let is_sequence_broken = self.has_gap && self.in_flight.is_empty() && nothing_old;
         if self.identity.is_some() && !is_sequence_broken {
@@ -318,6 +325,7 @@ impl PartitionQueue {
         let fresh = fresh.filter(|fresh| Some(fresh.id) != self.exhausted);
         let Some(identity) = self.identity.and_then(ProducerIdentity::bumped).or(fresh) else { return false };
         (self.identity, self.next_sequence, self.has_gap, self.renumber) = (Some(identity), 0, false, false);
+        // The broker has seen no batch of the new epoch, so again only one may be in flight.
         self.established = false;
         let mut retries = std::mem::take(&mut self.retries);
         for (_, batch) in &mut retries {

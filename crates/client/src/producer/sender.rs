@@ -31,6 +31,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
     let mut refresh = Instant::now() + max_age;
     while !shared.queues().is_done() {
         let now = Instant::now();
+        // Before `take_ready`, so that no batch is sent after its delivery timeout.
         expire(&shared, now);
         if now >= refresh {
             refresh = now + max_age;
@@ -45,6 +46,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
         }
         let due = shared.queues().next_due().unwrap_or(refresh).min(refresh);
         tokio::select! {
+            // A notification that came since the queues were read is kept, so no wake-up is lost.
             () = shared.work.notified() => {}
             () = sleep_until(due) => {}
         }
@@ -87,6 +89,7 @@ async fn renew_identity(shared: Arc<Shared>) {
 }
 
 async fn fetch_identity(shared: &Shared) -> Result<ProducerIdentity, RequestError> {
+    // A new id would put the records outside of the transaction.
     if let Some(transaction) = &shared.transaction {
         return Err(transaction.broken());
     }
@@ -122,6 +125,7 @@ fn dispatch(shared: &Arc<Shared>, request_order: &mut RequestOrder, ready: Vec<R
         }
     }
     for (leader, batches) in by_leader {
+        // The ticket is taken here, in the order of the sequence numbers; tasks may run in any order.
         tokio::spawn(send(Arc::clone(shared), leader, batches, request_order.next_ticket(leader)));
     }
     for (topic, batches) in lost {
@@ -165,6 +169,7 @@ async fn find(shared: Arc<Shared>, topic: Arc<str>, partitions: Vec<PartitionInd
 
 /// Sends batches to their leader, in as many requests as their sizes need, and handles the responses.
 async fn send(shared: Arc<Shared>, leader: BrokerId, mut batches: Vec<AddressedBatch>, mut ticket: OrderTicket) {
+    // Compression runs in this task, without the lock of the queues, and before the wait for its turn.
     batches.iter_mut().for_each(|batch| batch.ready.batch.build());
     batches.sort_by(|a, b| a.ready.topic.cmp(&b.ready.topic));
     let unsent = |ready| end_unsent(&shared, ready);
@@ -179,6 +184,7 @@ async fn send(shared: Arc<Shared>, leader: BrokerId, mut batches: Vec<AddressedB
         Some(Err(error)) => fail_all(&shared, batches, &BatchFailure::not_sent(error)),
         None => {}
     }
+    // Before the responses are awaited, so that the next request is pipelined behind these.
     drop(ticket);
     for (batches, submitted) in under_way {
         match submitted {
@@ -202,6 +208,7 @@ async fn prepare(
     partitions: &[TopicPartition],
 ) -> Result<Arc<Connection>, RequestError> {
     if let Some(transaction) = &shared.transaction {
+        // Without KIP-890, the coordinator must know a partition before its first batch, to write its marker.
         transaction.announce(partitions).await?;
     }
     Ok(shared.client.broker_connection(leader).await?)
@@ -314,13 +321,16 @@ fn settle(shared: &Shared, mut ready: ReadyBatch, result: BatchResult) {
         Ok(stored) => queues.finish(ready, Ok(stored)),
         Err(failure) if failure.is_too_large() && ready.batch.record_count() > 1 && ready.batch.is_pending() => {
             tracing::debug!(error = %failure.error, "a batch is split and sent again");
+            // The parts keep their room in the buffer.
             return queues.split(ready, now);
         }
         Err(failure) => {
+            // Never reset here: a refusal of this attempt says nothing about earlier ones.
             ready.batch.may_be_stored |= failure.may_be_stored;
             let again = match failure.sequence_error() {
                 Some(code) => queues.sequence_error(&ready, code),
                 None => {
+                    // The leader may have changed, so the next attempt looks it up.
                     shared.client.forget_topic(&ready.topic);
                     failure.error.is_retriable()
                 }

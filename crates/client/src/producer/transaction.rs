@@ -63,6 +63,7 @@ impl TransactionScope {
             return Err(self.broken());
         }
         self.add(&new).await?;
+        // Only after the coordinator has confirmed them, so that a failure repeats the request.
         announced.partitions.extend(new);
         Ok(())
     }

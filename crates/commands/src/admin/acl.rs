@@ -1,4 +1,4 @@
-//! `ottla acl`: adds, lists and removes access rules (ACLs), and tells which one decides.
+//! `ottla acl`: adds, lists and removes ACLs, and tells which one decides.
 
 use std::net::IpAddr;
 
@@ -26,7 +26,7 @@ Examples:
 const HOW_TO_SWITCH_ON: &str =
     "start the nodes with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// Add, show, remove and check the rules that say who may do what (ACLs)
+/// Add, show, remove and check ACLs, which say who may do what
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Command {
@@ -36,7 +36,7 @@ pub enum Command {
     Check(Check),
 }
 
-/// The resources that rules are about.
+/// The resources that ACLs are about.
 #[derive(Debug, clap::Args)]
 struct Resources {
     /// Topic; `*` stands for all topics
@@ -53,7 +53,7 @@ struct Resources {
     cluster: bool,
 }
 
-/// Add a rule for each user, operation and resource; a rule that exists is not added again
+/// Add an ACL for each user, operation and resource; an ACL that exists is not added again
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -62,12 +62,12 @@ Examples:
   ottla acl add --user etl --do read,write --topic staging- --prefix --host 10.0.0.0/8
   ottla acl add --user mallory --deny --do all --topic '*'
 
-The right to read, write, delete or alter includes the right to describe. A rule that denies wins over all that allow.")]
+An ACL that allows read, write, delete or alter also allows describe. An ACL that denies wins over all that allow.")]
 pub struct Add {
-    /// User that the rule is about, or a principal such as `User:alice`; `*` stands for everybody
+    /// User that the ACL is about, or a principal such as `User:alice`; `*` stands for everybody
     #[arg(long, value_name = "NAME", value_parser = principal, required = true)]
     user: Vec<String>,
-    /// Operation that the rule allows
+    /// Operation that the ACL allows
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation(), required = true)]
     operations: Vec<Operation>,
     #[command(flatten)]
@@ -83,22 +83,22 @@ pub struct Add {
     host: String,
 }
 
-/// List the rules, or only those that apply to a resource
+/// List the ACLs, or only those that apply to a resource
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
   ottla acl list
-  ottla acl list --topic orders                      also rules for `*` and for the beginning of the name
+  ottla acl list --topic orders                      also ACLs for `*` and for the beginning of the name
   ottla acl list --json | jq -r 'select(.permission == \"deny\") | .principal'")]
 pub struct List {
-    /// Show only the rules about this user; those about everybody have the user `*`
+    /// Show only the ACLs about this user; those about everybody have the user `*`
     #[arg(long, value_name = "NAME", value_parser = principal)]
     user: Option<String>,
     #[command(flatten)]
     on: Resources,
 }
 
-/// Remove the rules that match all options; the options of `ottla acl add` remove what it has added
+/// Remove the ACLs that match all options; the options of `ottla acl add` remove what it has added
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -106,26 +106,26 @@ Examples:
   ottla acl remove --user mallory --deny
   ottla acl remove --topic staging- --prefix")]
 pub struct Remove {
-    /// User that the rules are about, or a principal such as `User:alice`; `*` stands for rules about everybody
+    /// User that the ACLs are about, or a principal such as `User:alice`; `*` stands for ACLs about everybody
     #[arg(long, value_name = "NAME", value_parser = principal, required_unless_present_any = ["topic", "group", "transactional_id", "cluster"])]
     user: Vec<String>,
-    /// Operation in the rules; any without this option
+    /// Operation in the ACLs; any without this option
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation())]
     operations: Vec<Operation>,
     #[command(flatten)]
     on: Resources,
-    /// Remove rules about the beginnings of names
+    /// Remove ACLs about the beginnings of names
     #[arg(long)]
     prefix: bool,
-    /// Remove rules that deny, instead of those that allow
+    /// Remove ACLs that deny, instead of those that allow
     #[arg(long)]
     deny: bool,
-    /// Host in the rules, as `ottla acl list` shows it; any without this option
+    /// Host in the ACLs, as `ottla acl list` shows it; any without this option
     #[arg(long, value_name = "ADDRESS")]
     host: Option<String>,
 }
 
-/// Tell whether a user may do something, and which rule decides
+/// Tell whether a user may do something, and which ACL decides
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -161,7 +161,7 @@ fn operation() -> impl TypedValueParser<Value = Operation> {
         .try_map(|name| name.parse::<Operation>())
 }
 
-/// Checks that a rule with this host can ever apply.
+/// Checks that an ACL with this host can ever apply.
 fn hosts(text: &str) -> Result<String, String> {
     match Hosts::parse(text) {
         Hosts::None => Err("expected an IP address, a range such as 10.0.0.0/8, or `*`".to_owned()),
@@ -190,7 +190,7 @@ impl Resources {
         if named.is_empty() {
             return Err(Failure::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
         }
-        // The cluster would refuse the rules for this resource, and take the others.
+        // The cluster would refuse the ACLs for this resource, and take the others.
         if let Some((kind, _)) = named.iter().find(|(_, name)| name.is_empty()) {
             return Err(Failure::usage(format!("the name of a {kind} must not be empty")));
         }
@@ -251,6 +251,7 @@ async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure>
     for filter in &filters {
         acls.extend(admin.describe_acls(filter).await.map_err(explained)?);
     }
+    // One ACL may match several filters, as one for `*` does.
     acls.sort();
     acls.dedup();
     if output.json {
@@ -314,6 +315,7 @@ async fn check(args: &Check, admin: &Admin, output: Output) -> Result<(), Failur
         })
         .collect();
     let decisions = match admin.check_access(&questions).await {
+        // Kafka closes the connection on a request that it doesn't know.
         Err(RequestError::Call(CallError::Closed { address, .. })) => {
             return Err(Failure::failed(format!("{address} doesn't tell what it would decide: only Ottla brokers do")));
         }
@@ -345,7 +347,7 @@ fn permission(denies: bool) -> Permission {
     if denies { Permission::Deny } else { Permission::Allow }
 }
 
-/// Prints the rules that were added or removed. Fails with the errors of all others.
+/// Prints the ACLs that were added or removed. Fails with the errors of all others.
 fn report(
     results: impl Iterator<Item = Result<Vec<Acl>, client::Refusal>>,
     done: &str,

@@ -75,9 +75,11 @@ enum Command {
 /// Runs a subcommand of `ottla cluster`; `describe` if none is given.
 pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
     let command = match args.command.unwrap_or(Command::Describe(args.describe)) {
+        // It works on the files of a stopped node, and needs no cluster.
         Command::Recover(args) => return recover::run(&args, output),
         command => command,
     };
+    // Connecting would request metadata, which a node without a quorum may never return.
     let client = connect.unconnected()?;
     let survey = Survey::take(&client).await?;
     if let Command::Describe(args) = &command {

@@ -185,6 +185,7 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
     // Only the attempt shows whether an ACL for the whole cluster allows what those of a topic don't.
     let (doubtful, allowed): (Vec<&str>, _) =
         names.iter().partition(|name| unauthorized.iter().any(|one| one == *name));
+    // The doubtful topics go first, so that a denial ends the command before the others are deleted.
     for names in [doubtful, allowed].iter().filter(|names| !names.is_empty()) {
         delete_all(names, admin, output).await?;
     }

@@ -115,6 +115,7 @@ async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Fail
     // Either all users are removed or none.
     let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, Failure>>()?;
     let mut seen = HashSet::new();
+    // A second removal of the same user would fail.
     named.retain(|user| seen.insert(&user.name));
     for user in named {
         let name = &user.name;

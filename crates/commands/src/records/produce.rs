@@ -52,8 +52,10 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     let stop = Arc::new(Notify::new());
     let stop_at_failure = (!args.keep_going).then(|| stop.clone());
     let tally = Tally::new(&args, client.admin(), progress.clone(), stop_at_failure);
+    // Another task waits for the acknowledgements, so that lines are sent without waiting for them.
     let counting = tokio::spawn(tally.count(received));
     let sending = Sending { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
+    // Biased, so that no further line is sent after a signal or a failure.
     let (signal, read) = tokio::select! {
         biased;
         signal = signals.caught() => (Some(signal), Ok(())),
@@ -61,6 +63,7 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
         read = sending.all(input) => (None, read),
     };
     let signal = finish(&producer, &mut signals, signal).await;
+    // Ends when all sent lines have a result: the channel was closed with `sending`.
     let tally = counting.await.map_err(Failure::failed)?;
     progress.end();
     print_totals(&tally, &progress, signal, output)?;
@@ -164,6 +167,7 @@ impl Sending<'_> {
         }
         // The tally receives lines as long as this task sends them.
         let slot = self.sent.reserve().await.map_err(Failure::failed)?;
+        // The slot is reserved before the send, so that no cancellation comes between a taken record and its count.
         let delivery = match self.args.split(line) {
             Some((key, value)) => {
                 let partition = self.args.partition.map(PartitionIndex);

@@ -74,6 +74,7 @@ impl Moves {
                 copied.done = copied.all;
             }
         }
+        // Complete replicas stay in the map, so that the progress never goes back when one ends.
         self.copies.extend(found);
         self.moving = moving;
         self.looks.push_back((now, self.total().done));

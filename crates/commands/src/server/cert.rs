@@ -157,6 +157,7 @@ add the options for logins and the settings that the other nodes have",
 
 fn make_authority(args: &NewAuthority, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Failure> {
     let dir = std::path::absolute(&args.dir)?.join("tls");
+    // `Authority::open` would return the old authority as if it were new.
     if disk.exists(&dir.join("ca.pem"))? || disk.exists(&dir.join("ca-key.pem"))? {
         return Err(Failure::failed(format!("{} has an authority already: choose another --data", dir.display())));
     }

@@ -51,6 +51,7 @@ pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
         Some("timeindex") => index::dump_times(input, base_offset(path), output.json, &mut out)?,
         _ => return Err(Failure::usage(format!("{} is not a .log, .index or .timeindex file", path.display()))),
     };
+    // The intact part is shown before the error.
     io::Write::flush(&mut out)?;
     let Some(Damage { position, reason }) = damage else { return Ok(()) };
     Err(Failure::failed(format!("{} is damaged from byte {position} on: {reason}", path.display())))

@@ -160,8 +160,10 @@ fn first_user(text: &str) -> Result<ScramUser, Failure> {
 
 /// Runs a broker until a signal stops it, or until it can't serve in its cluster any longer.
 pub async fn run(args: Args, connect: &Connect, log_levels: LogLevels, _output: Output) -> Result<(), Failure> {
+    // Before the start, which may recover logs for a long time, so that no signal is missed.
     let mut signals = Signals::listen()?;
     let options = args.settings.options(connect, log_levels)?;
+    // The start blocks, and this runtime has one thread, which must stay free for signals.
     let node = tokio::task::spawn_blocking(move || broker::start(&options));
     let node = tokio::select! {
         node = node => node.map_err(Failure::failed)??,
@@ -174,6 +176,7 @@ pub async fn run(args: Args, connect: &Connect, log_levels: LogLevels, _output: 
     };
     let mut stdout = io::stdout();
     writeln!(stdout, "{}", node.ready_line())?;
+    // Scripts wait for this line before they connect.
     stdout.flush()?;
     notify_manager("READY=1");
     let error = tokio::select! {
@@ -188,6 +191,7 @@ pub async fn run(args: Args, connect: &Connect, log_levels: LogLevels, _output: 
     let stopped = tokio::task::spawn_blocking(|| node.shutdown());
     tokio::select! {
         stopped = stopped => stopped.map_err(Failure::failed)?,
+        // Returning would wait for the blocking task when the runtime is dropped.
         caught = signals.caught() => std::process::exit(caught.exit_code()),
     }
     error.map_or(Ok(()), |error| Err(Failure::from(&error)))

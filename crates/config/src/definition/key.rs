@@ -178,6 +178,7 @@ impl<C> Key<C> {
     /// Checks `value` and stores it in `settings`. Returns `None`, or the reason why the configuration key has no effect in
     /// Ottla.
     pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, Rejection> {
+        // Checked even for keys without effect, because Kafka refuses such a value too.
         self.info.check(value)?;
         self.support.apply(settings, &self.info.kind.normalize(value))
     }

@@ -30,6 +30,7 @@ pub fn topic_defaults<'p>(defaults: &TopicConfig, pairs: impl IntoIterator<Item 
     let mut may_delete = true;
     for (name, value) in pairs {
         if keys::sets_topic_default(name) && !apply(&mut config, name, value) {
+            // Retention by another value than the stored one could delete records that were meant to stay.
             may_delete &= !(name == "log.cleanup.policy" || name.starts_with("log.retention."));
         }
     }
@@ -89,6 +90,7 @@ pub fn flag(config: &Config, image: &Image, name: &str) -> Option<bool> {
 /// Returns `config` changed by the stored configs `names` of all brokers, and then by those of `broker`.
 fn with_stored(mut config: Config, image: &Image, broker: BrokerId, names: &[&str]) -> Config {
     let own = image.broker_configs(broker).map(|configs| &**configs);
+    // A later value replaces an earlier one, so the broker's own configs come last (KIP-226).
     for configs in [Some(&**image.default_broker_configs()), own].into_iter().flatten() {
         for name in names {
             configs.value(name).inspect(|value| _ = apply(&mut config, name, value));

@@ -28,6 +28,7 @@ pub struct Overridden {
 /// Returns the settings in `config` for which `image` has other values. Passwords and values of config providers
 /// are left out.
 pub fn overridden(config: &Config, image: &Image) -> Vec<Overridden> {
+    // By precedence: only the first stored value is in force.
     let layers = [
         image.broker_configs(config.node_id).map(|configs| (ConfigResource::Broker(config.node_id), &**configs)),
         Some((ConfigResource::DefaultBroker, &**image.default_broker_configs())),

@@ -101,6 +101,7 @@ fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Ref
 /// Rejects limits on connections with which nobody could connect any more, not even to change them back.
 fn check_open(configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
     let is_zero = |name: &&str| configs.get(name).is_some_and(|value| value.trim().parse() == Ok(0));
+    // Addresses with a limit of their own can still connect.
     let may_be_zero = configs.contains_key(connection_limits::OF_ADDRESSES);
     let of_each = Some(connection_limits::OF_EACH_ADDRESS).filter(|_| !may_be_zero);
     match [connection_limits::MAX, connection_limits::RATE].into_iter().chain(of_each).find(is_zero) {
@@ -130,6 +131,7 @@ fn check_broker_key(name: &str, value: &str) -> Result<(), Refusal> {
         return reason
             .map_or(Ok(()), |reason| Err(Refusal::InvalidConfig(format!("{name} is not supported yet: {reason}"))));
     };
+    // Applied to settings that are thrown away, so that the parser of the startup decides what is valid.
     key.apply(&mut Config::default(), value).map_err(|rejection| refusal(&key, name, value, &rejection))?;
     // With the prefix of a listener, keys get here that can't be changed at run time without it.
     match key.is_read_at_start() || !key.info().is_dynamic() {

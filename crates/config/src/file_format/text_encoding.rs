@@ -21,6 +21,7 @@ const NUL: &str = "a NUL character: the file is damaged, or it is UTF-16 without
 /// The bytes are not in the encoding of the mark, or the text has a NUL character.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
     let text = match bytes {
+        // Checked first, because the mark of little-endian UTF-32 begins with that of UTF-16.
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
             return Err(DecodeError { line: 1, reason: "the file is UTF-32; save it as UTF-8" });
         }

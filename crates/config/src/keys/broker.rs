@@ -91,6 +91,7 @@ pub enum BrokerKey {
 /// Returns all configuration keys of the broker.
 pub fn all() -> impl Iterator<Item = BrokerKey> {
     let is_own = |name| TABLES.iter().copied().flatten().any(|key| key.info.name == name);
+    // A synonym with its own item, such as `log.retention.ms`, must not be listed twice.
     let of_topics = topic::KEYS.iter().filter(move |key| !key.info.synonym.is_empty() && !is_own(key.info.synonym));
     TABLES.iter().copied().flatten().map(BrokerKey::Own).chain(of_topics.map(BrokerKey::TopicDefault))
 }
@@ -160,6 +161,7 @@ pub fn is_password(name: &str) -> bool {
 /// Returns `<key>` for a name `listener.name.<listener>.<key>`, which sets a key for a single listener. Returns other names
 /// unchanged.
 pub fn without_listener(name: &str) -> &str {
+    // The longer prefix goes first, or the mechanism would count as a part of the listener's name.
     let of_mechanism = split_mechanism(name).map(|(_, _, base)| base);
     of_mechanism.or_else(|| split_listener(name).map(|(_, base)| base)).unwrap_or(name)
 }

@@ -1,5 +1,5 @@
 //! Finds the keys of TLS and SASL that no listener of a node uses. Deployments give the same settings to nodes with
-//! different listeners, so such keys stop no start, unless they show a mistake that leaves a door open.
+//! different listeners, so such keys stop no start, unless they show a mistake that leaves a listener insecure.
 
 use std::fmt;
 
@@ -83,9 +83,11 @@ impl Config {
         for (name, value) in self.originals.iter().filter(|(name, value)| asks_for_something(name, value)) {
             let Some(unused) = self.why_unused(name) else { continue };
             let is_mistake = match unused {
+                // An operator who sets such keys but no listeners expects protection that the default lacks.
                 Unused::NoEncryption | Unused::NoLogins | Unused::NotEncrypted(_) | Unused::WithoutLogins(_) => {
                     !has_own_listeners
                 }
+                // Under a misspelled name, the real listener would demand no certificates.
                 Unused::UnknownListener => self.cluster.roles.broker && name.ends_with(CLIENT_AUTH),
                 Unused::OtherNodes | Unused::ClientLogin | Unused::NotNeeded => false,
             };
@@ -94,6 +96,7 @@ impl Config {
                 return Err(ConfigError::invalid(name, if is_secret { HIDDEN } else { value }, unused.to_string()));
             }
             let beginning = format!("{name} has no effect: ");
+            // One warning for each key: this reason replaces the general one from the key's table.
             warnings.retain(|warning| !warning.starts_with(&beginning));
             warnings.push(format!("{beginning}{unused}"));
         }

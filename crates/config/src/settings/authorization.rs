@@ -21,15 +21,15 @@ const KEYS: [&str; 2] = [SUPER_USERS, ALLOWS_WITHOUT_ACL];
 
 const WITHOUT_CLASS: &str = "without an authorizer every client may do everything";
 
-/// The use of access rules (ACLs), as `authorizer.class.name` sets it.
+/// The use of ACLs, as `authorizer.class.name` sets it.
 #[derive(Debug, Clone, Default)]
 pub enum Authorization {
-    /// The key isn't set. All clients may do everything, and a cluster with access rules is refused.
+    /// The key isn't set. All clients may do everything, and a cluster with ACLs is refused.
     #[default]
     Unset,
-    /// The key is empty: the operator wants all clients to do everything, whatever access rules the cluster has.
+    /// The key is empty: the operator wants all clients to do everything, whatever ACLs the cluster has.
     Off,
-    /// Access rules decide what clients may do.
+    /// ACLs decide what clients may do.
     On(Settings),
 }
 
@@ -64,7 +64,8 @@ impl Authorization {
                     .map(|user| format!("{SUPER_USERS}: `{user}` is one principal; separate several by semicolons"))
                     .collect())
             }
-            Authorization::Unset if let Some((key, value)) = set.clone().find(asks_for_rules) => {
+            // Starting without an authorizer would allow every client what the operator meant to restrict.
+            Authorization::Unset if let Some((key, value)) = set.clone().find(needs_authorizer) => {
                 let reason =
                     format!("{WITHOUT_CLASS}: set authorizer.class.name={STANDARD_AUTHORIZER}, or remove this key");
                 Err(ConfigError::invalid(key, value, reason))
@@ -82,7 +83,7 @@ pub(crate) fn is_key(key: &str) -> bool {
 }
 
 /// Returns whether a key of the authorizer has a value that only makes sense if some clients may not do everything.
-fn asks_for_rules((key, value): &(&str, &String)) -> bool {
+fn needs_authorizer((key, value): &(&str, &String)) -> bool {
     if *key == SUPER_USERS { !value.is_empty() } else { boolean(value) != Ok(true) }
 }
 

@@ -145,6 +145,7 @@ impl NamingKeys {
     /// Returns all nodes that the keys name, each address once.
     pub fn named(&self) -> Vec<NamedNode> {
         let mut named: Vec<NamedNode> = Vec::new();
+        // Voters go first, so that an address in both keys keeps its id.
         for node in self.voters.iter().chain(&self.bootstrap) {
             if !named.iter().any(|other| other.address == node.address) {
                 named.push(node.clone());

@@ -22,7 +22,6 @@ pub struct ConsumerBounds {
 }
 
 impl Default for ConsumerBounds {
-    /// Returns Kafka's default bounds for the settings of consumer groups.
     fn default() -> ConsumerBounds {
         ConsumerBounds {
             session_timeout: Bounds { least: 45_000, most: 60_000 },

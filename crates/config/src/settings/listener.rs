@@ -131,6 +131,7 @@ impl ListenerKeys {
         let text = self.listeners.as_deref().unwrap_or(DEFAULT);
         let mut advertised = parse_all("advertised.listeners", self.advertised.as_deref().unwrap_or(""))?;
         advertised.retain(|(name, _)| !self.is_controller(name));
+        // `--listen` must not silently take TLS or the login from a listener that it replaces.
         for (name, bind) in parse_all("listeners", self.replaced.as_deref().unwrap_or(""))? {
             if self.is_controller(&name) {
                 continue;

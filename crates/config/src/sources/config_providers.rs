@@ -96,6 +96,7 @@ impl<'s> Providers<'s> {
             return Err(format!("variables have no path and no default: write ${{{provider}:NAME}}"));
         }
         if let Some(pattern) = self.setting(provider, "param.allowlist.pattern") {
+            // Java's `matches` compares the whole name.
             let allowed = Regex::new(&format!("^(?:{pattern})$"));
             if !allowed.map_err(|_| "allowlist.pattern is no regular expression")?.is_match(name) {
                 return Err(format!("allowlist.pattern doesn't allow the variable {name}"));
@@ -108,12 +109,14 @@ impl<'s> Providers<'s> {
     fn in_file(&self, provider: &str, path: &str, key: &str) -> Result<String, String> {
         self.check_path(provider, path)?;
         let pairs = properties::parse(path, &self.sources.files.text(path)?).map_err(|error| error.to_string())?;
+        // The last value of a repeated key counts.
         let found = pairs.into_iter().rev().find(|(other, _)| other == key);
         found.map(|(_, value)| value).ok_or_else(|| format!("{path} has no key {key}"))
     }
 
     fn in_directory(&self, provider: &str, path: &str, name: &str) -> Result<String, String> {
         self.check_path(provider, path)?;
+        // Only the directory was checked against `allowed.paths`, so the name must not leave it.
         match name.contains('/') {
             true => Err(format!("{name} is not the name of a file in {path}")),
             false => self.sources.files.value(&format!("{path}/{name}")),
@@ -126,6 +129,7 @@ impl<'s> Providers<'s> {
             return Err(format!("the path is missing: write ${{{provider}:PATH:NAME}}"));
         }
         match self.setting(provider, "param.allowed.paths").filter(|allowed| !allowed.is_empty()) {
+            // Without normalizing, `..` would lead out of an allowed directory.
             Some(allowed) if !entries(allowed).any(|allowed| normalized(path).starts_with(normalized(allowed))) => {
                 Err(format!("allowed.paths doesn't allow {path}"))
             }

@@ -49,6 +49,7 @@ pub fn settings(sources: &Sources) -> Result<BTreeMap<String, String>, ConfigErr
         if let Some(computed) = key.strip_suffix(".command").filter(|key| keys::find(key).is_some()) {
             return Err(ConfigError::variable(name, format!("Ottla runs no shell commands: set {computed} itself")));
         }
+        // Kafka's images write variables into a `.properties` file, so its escapes apply in a container.
         let value = match sources.is_container {
             true => properties::unescape(&joined(value)).map_err(|reason| ConfigError::variable(name, reason))?,
             false => joined(value),
@@ -123,6 +124,7 @@ fn setting_variables(sources: &Sources) -> impl Iterator<Item = (&str, String, &
 /// a dot, `__` for an underscore and `___` for a dash.
 fn key(variable: &str) -> Option<String> {
     let dotted = |name: &str| {
+        // The longest run goes first. NUL, which no name has, keeps `__` from becoming dots.
         name.to_ascii_lowercase().replace("___", "-").replace("__", "\0").replace('_', ".").replace('\0', "_")
     };
     match variable.strip_prefix(bitnami::PREFIX) {

@@ -65,10 +65,12 @@ pub fn gather(sources: &Sources) -> Result<Gathered, ConfigError> {
         environment::settings(sources)?.iter().for_each(|(key, value)| gathered.add(key, value));
     }
     gathered.add_overrides(sources)?;
+    // Any source may declare the providers, so placeholders are filled when all are read.
     let providers = Providers::new(&gathered.values, sources);
     gathered.fill_placeholders(&providers);
 
     let is_set = |key| gathered.values.get(key).is_some_and(|value| !value.is_empty());
+    // Noted before a container's defaults are added, which are no choice of the operator.
     gathered.has_own_listeners = is_set("listeners") || (sources.is_container && is_set("advertised.listeners"));
     if sources.is_container {
         gathered.warnings.extend(container_defaults::add_defaults(sources, &mut gathered.values));
@@ -104,6 +106,7 @@ impl Gathered {
         sources.overrides.iter().for_each(|(key, value)| self.add(key, value));
         let (has_tls, has_sasl) = self.has_tls_and_sasl(sources);
         let is_lost = (had_tls && !has_tls) || (had_sasl && !has_sasl);
+        // A placeholder isn't filled yet, so the protocols of its listeners are unknown.
         match self.values.get("listeners").filter(|value| is_lost && !value.contains("${")) {
             Some(value) => {
                 let reason = "--set would replace listeners with TLS or SASL by some without: leave it out, or change \
@@ -141,6 +144,7 @@ impl Gathered {
                 }
                 Err(reason) => {
                     let shown = if keys::is_password(key) { HIDDEN } else { value.as_str() };
+                    // The error is kept for later: a key of TLS or SASL that no listener uses must not stop the start.
                     self.unreadable.insert(key.clone(), ConfigError::invalid(key, shown, reason));
                 }
             }
@@ -154,6 +158,7 @@ impl Gathered {
             keystore_variables::add_stores(sources, &mut self.values)?;
         }
         for (name, reason) in environment::unused(sources, has_tls, has_sasl) {
+            // With default listeners, such a variable shows that the operator expects protection which is missing.
             match self.has_own_listeners {
                 true => self.warnings.push(format!("the variable {name} has no effect: {reason}")),
                 false => {

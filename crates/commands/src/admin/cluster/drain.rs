@@ -89,9 +89,11 @@ async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartit
     let Some(before) = configs.into_iter().find(|config| config.key == CORDONED) else {
         return plan.carry_out(admin).await;
     };
+    // The cordon comes before the moves, so that no new partition lands on the node meanwhile.
     cordon(id, Some("*"), admin).await?;
     let leaving = plan.carry_out(admin).await;
     if leaving.is_err() {
+        // Only a dynamic value is written back; removing the cordon restores any other.
         cordon(id, before.value.as_deref().filter(|_| before.origin == ConfigOrigin::Broker), admin).await?;
     }
     leaving
@@ -169,6 +171,7 @@ async fn cancel(node: &RegisteredBroker, admin: &Admin, output: Output) -> Resul
     let change =
         drained.map(|config| [(CORDONED.to_owned(), (config.origin != ConfigOrigin::Broker).then(String::new))]);
     if let Some(change) = &change {
+        // Checked before the moves are cancelled, so that a refusal changes nothing.
         admin.validate_configs(&resource, change).await?;
     }
     let leaving = leaving(id, admin).await?;

@@ -104,6 +104,7 @@ impl Answers {
     /// Decides on the state of the quorum, `elapsed` after the command began to ask.
     pub fn verdict(&self, elapsed: Duration) -> Verdict {
         let is_awaited = |asked: &&Asked| asked.is_expected || elapsed < FENCED_SILENT_AFTER;
+        // A fenced node is most likely down, and must not delay the command.
         let is_complete = self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, Answer::Pending));
         let (lack_majority, has_noticed) = (self.lack_majority(), elapsed >= NOTICED_AFTER);
         let untold = self.0.iter().find(|(_, asked)| asked.description().is_some_and(|told| told.status.is_none()));

@@ -50,6 +50,7 @@ pub async fn run(args: &Args, admin: &Admin, answers: &Answers, output: Output) 
         let hint = Some("run the command again when `ottla cluster` shows the node as down");
         return Err(Failure::failed(format!("node {id} doesn't answer, but its session has not ended")).with_hint(hint));
     }
+    // The vote goes first: if the second step fails, the node is still listed as a broker for another run.
     if let Some(voter) = voter {
         admin.remove_voter(id, voter.directory).await?;
     }

@@ -102,6 +102,7 @@ impl Asking {
     /// Stores the answer of a node, and asks the nodes that are named in it for the first time.
     fn note(&mut self, id: BrokerId, mut answer: Answer) {
         if let Answer::Described(told) = &answer {
+            // The address may belong to another node by now, or to another cluster.
             let is_other = told.status.as_ref().is_some_and(|status| status.node != id);
             if is_other || told.cluster_id != self.cluster {
                 answer = Answer::Silent;

@@ -23,6 +23,7 @@ pub struct Explain {
 /// Prints the recent events of the group, each with its time.
 pub async fn run(args: &Explain, admin: &Admin, output: Output) -> Result<(), Failure> {
     let happenings = match admin.explain_group(&args.group).await {
+        // Kafka closes the connection on a request that it doesn't know.
         Err(RequestError::Call(CallError::Closed { address, .. })) => {
             return Err(Failure::failed(format!("{address} has no history of groups: only Ottla brokers do")));
         }

@@ -170,6 +170,7 @@ impl Partitions {
         let of_leaders =
             replicas.into_iter().filter(|((partition, broker), _)| leader_of.get(partition) == Some(broker));
         partitions.leaders = of_leaders.map(|((partition, _), replica)| (partition, replica)).collect();
+        // Only the active controller lists reassignments; without one, the request would wait.
         if !has_controller || !told.iter().any(|(_, partition)| is_copied(partition)) {
             return Ok(partitions);
         }

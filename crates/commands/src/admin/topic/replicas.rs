@@ -53,6 +53,7 @@ pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), F
             targets.push((TopicPartition { topic: topic.name.clone(), partition: partition.index }, replicas));
         }
     }
+    // Before the moves begin, so that the user has the warning when producers get the errors.
     if let Some(warning) = min_in_sync::warning(&topics, &targets, admin).await {
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }

@@ -40,7 +40,7 @@ pub async fn run(args: &Args, name: &str, formatter: &Formatter, connect: &Conne
         ends: (!args.follow).then(HashMap::new),
         admin: client.admin(),
         isolation: isolation(args),
-        committed: Instant::now(),
+        last_commit: Instant::now(),
         formatter,
     };
     let read = reader.read(&mut consumer, &mut signals).await;
@@ -152,8 +152,7 @@ struct Reader<'a> {
     ends: Option<HashMap<TopicPartition, Offset>>,
     admin: Admin,
     isolation: Isolation,
-    /// The time of the last commit of offsets.
-    committed: Instant,
+    last_commit: Instant,
     formatter: &'a Formatter,
 }
 
@@ -174,8 +173,9 @@ impl Reader<'_> {
             }
             // No record is waiting, so this is the time to show the earlier ones.
             self.out.flush(signals).await?;
-            if self.committed.elapsed() >= COMMIT_INTERVAL {
-                self.committed = Instant::now();
+            if self.last_commit.elapsed() >= COMMIT_INTERVAL {
+                // After the flush above, so that the commit covers only printed records.
+                self.last_commit = Instant::now();
                 consumer.commit_async();
             }
             let wake = Instant::now() + COMMIT_INTERVAL;
@@ -211,6 +211,7 @@ impl Reader<'_> {
                     }
                 }
             }
+            // The next call gives the partitions up, so their records are printed and committed now.
             GroupEvent::Revoked(partitions) => {
                 self.out.flush(signals).await?;
                 if let Err(error) = consumer.commit().await.or_else(ignore_not_member) {
@@ -218,6 +219,7 @@ impl Reader<'_> {
                 }
                 self.forget(&partitions);
             }
+            // No commit: another member may have read on already.
             GroupEvent::Lost(partitions) => self.forget(&partitions),
         }
         Ok(())

@@ -39,7 +39,6 @@ struct Segment<R> {
     input: R,
     /// The position of the next batch in the file, in bytes.
     position: u64,
-    /// The length of the segment file in bytes.
     len: u64,
     /// The bytes of the current batch.
     bytes: Vec<u8>,

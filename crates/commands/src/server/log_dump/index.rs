@@ -70,6 +70,7 @@ fn each_entry<const LEN: usize>(
             let torn = Damage { position, reason: "the last entry is incomplete".to_owned() };
             return Ok(damage.or((!bytes.is_empty()).then_some(torn)));
         };
+        // Only the first entry can be all zeros; later ones must grow.
         if bytes == &[0; LEN] && position > 0 {
             return Ok(damage);
         }

@@ -47,12 +47,13 @@ pub fn add_defaults(sources: &Sources, values: &mut BTreeMap<String, String>) ->
     }
     let has_data = |dir: &str| sources.files.exists(&format!("{dir}/meta.properties"));
     let Some((key, dirs)) = ["log.dirs", "log.dir"].into_iter().find_map(|key| Some((key, values.get(key)?))) else {
+        // A directory with data goes before an empty volume, so that the node keeps its topics.
         let with_data = std::iter::once(OWN_DIR).chain(OTHER_DIRS).find(|dir| has_data(dir));
         let dir = with_data.or_else(|| mounted_dir(sources)).unwrap_or(OWN_DIR);
         values.insert("log.dirs".to_owned(), dir.to_owned());
         return None;
     };
-    // Earlier images ignored the key. A node that left its data would look as if it had lost all topics.
+    // The data may lie in the image's own directory although the key names another. A node that left its data would look as if it had lost all topics.
     if !has_data(OWN_DIR) || entries(dirs).any(has_data) {
         return None;
     }
