@@ -2,6 +2,7 @@
 
 pub mod confirmation;
 pub mod datetime;
+pub mod error;
 pub mod file;
 pub mod key_value;
 pub mod signals;

@@ -2,6 +2,7 @@
 
 use broker::LogLevels;
 use clap::ValueEnum;
+use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, fmt, reload};
@@ -26,14 +27,14 @@ pub fn start(filter: &str, format: Format) -> Result<LogLevels, Failure> {
     let (reloadable, handle) = reload::Layer::new(parsed);
     tracing_subscriber::registry().with(reloadable).with(lines(format)).init();
     let apply = move |filter: &str| {
-        let parsed = parse(filter)?;
+        let parsed = parse(filter).map_err(|error| error.to_string())?;
         handle.reload(parsed).map_err(|error| error.to_string())
     };
     Ok(LogLevels::new(filter, Box::new(apply)))
 }
 
-fn parse(filter: &str) -> Result<EnvFilter, String> {
-    EnvFilter::builder().parse(LogLevels::with_modules(filter)).map_err(|error| error.to_string())
+fn parse(filter: &str) -> Result<EnvFilter, ParseError> {
+    EnvFilter::builder().parse(LogLevels::with_modules(filter))
 }
 
 /// Returns the layer of `tracing` that writes the log lines to stderr in `format`.

@@ -1,4 +1,4 @@
-//! Defines the errors for settings with which a node doesn't start.
+//! Defines the errors for invalid values, unreadable files, and settings with which a node doesn't start.
 
 /// The text that errors and warnings show in place of a secret.
 pub(crate) const HIDDEN: &str = "[hidden]";
@@ -37,7 +37,7 @@ pub enum ConfigError {
     },
     /// A mounted configuration file can't be read. The text names it.
     #[error("{0}")]
-    File(String),
+    File(FileError),
     /// A line of the configuration file isn't `key=value`, or can't be decoded.
     #[error("{file}:{line}: {reason}")]
     Syntax {
@@ -50,14 +50,30 @@ pub enum ConfigError {
     },
 }
 
+/// The reason why a value can't be used, in words for the operator or the client that set it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidValue(String);
+
+/// The reason why a file that the settings name can't be read or decoded. The text names the path.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct FileError(pub(crate) String);
+
+impl InvalidValue {
+    pub(crate) fn new(reason: impl ToString) -> InvalidValue {
+        InvalidValue(reason.to_string())
+    }
+}
+
 impl ConfigError {
     /// Returns the error [`ConfigError::Invalid`] for a `value` of `key`, with a description of the valid values.
-    pub(crate) fn invalid(key: &str, value: &str, reason: impl Into<String>) -> ConfigError {
-        ConfigError::Invalid { key: key.to_owned(), value: value.to_owned(), reason: reason.into() }
+    pub(crate) fn invalid(key: &str, value: &str, reason: impl ToString) -> ConfigError {
+        ConfigError::Invalid { key: key.to_owned(), value: value.to_owned(), reason: reason.to_string() }
     }
 
     /// Returns the error [`ConfigError::Variable`] for the environment variable `name`.
-    pub(crate) fn variable(name: &str, reason: impl Into<String>) -> ConfigError {
-        ConfigError::Variable { name: name.to_owned(), reason: reason.into() }
+    pub(crate) fn variable(name: &str, reason: impl ToString) -> ConfigError {
+        ConfigError::Variable { name: name.to_owned(), reason: reason.to_string() }
     }
 }

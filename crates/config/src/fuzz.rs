@@ -98,7 +98,7 @@ fn odd_settings_of_topics_are_used_or_refused() {
         case.note(format!("{settings:?}"), b"");
         if topic::check(&settings).is_ok() {
             let (config, ignored) = TopicConfig::default().with_stored(settings);
-            assert_eq!(ignored, [""; 0], "accepted settings are obeyed");
+            assert_eq!(ignored, [], "accepted settings are obeyed");
             assert!(config.log_config().segment_bytes > 0);
             used += 1;
         }

@@ -59,7 +59,7 @@ mod sources;
 pub use definition::validator as valid;
 pub use dynamic::in_force;
 pub use dynamic::overridden::{Overridden, overridden};
-pub use error::ConfigError;
+pub use error::{ConfigError, FileError, InvalidValue};
 pub use file_format::properties::{decode as read_text, read as read_properties};
 pub use file_format::{properties, text_encoding};
 pub use keys::{client_metrics, is_password, key_for_listener, limits_listener, topic};

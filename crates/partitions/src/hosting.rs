@@ -500,7 +500,7 @@ impl HostedLogs {
         for reason in invalid {
             tracing::warn!(
                 topic = &*topic.name,
-                reason,
+                reason = reason.to_string(),
                 "this version does not understand a stored config of the topic"
             );
         }

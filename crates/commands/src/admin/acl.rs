@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use crate::connection::options::Connect;
 use crate::failure::Failure;
+use crate::input::error::InvalidInput;
 use crate::output::{Output, table};
 
 const EXAMPLES: &str = "\
@@ -148,9 +149,9 @@ pub struct Check {
 }
 
 /// Parses the name of a user or a whole principal.
-fn principal(text: &str) -> Result<String, String> {
+fn principal(text: &str) -> Result<String, InvalidInput> {
     match text {
-        "" => Err("expected the name of a user".to_owned()),
+        "" => Err(InvalidInput::new("expected the name of a user")),
         text if text.starts_with("User:") => Ok(text.to_owned()),
         name => Ok(format!("User:{name}")),
     }
@@ -162,9 +163,9 @@ fn operation() -> impl TypedValueParser<Value = Operation> {
 }
 
 /// Checks that an ACL with this host can ever apply.
-fn hosts(text: &str) -> Result<String, String> {
+fn hosts(text: &str) -> Result<String, InvalidInput> {
     match Hosts::parse(text) {
-        Hosts::None => Err("expected an IP address, a range such as 10.0.0.0/8, or `*`".to_owned()),
+        Hosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
         Hosts::Any | Hosts::Range { .. } => Ok(text.to_owned()),
     }
 }

@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 
 use crate::connection::options::Connect;
 use crate::failure::Failure;
+use crate::input::error::InvalidInput;
 use crate::output::{Output, table};
 
 const EXAMPLES: &str = "\
@@ -145,8 +146,9 @@ fn properties(owner: &QuotaOwner) -> Value {
     Value::Object(owner.properties.iter().map(property).collect::<Map<_, _>>())
 }
 
-fn limit(text: &str) -> Result<(String, f64), String> {
-    let (name, limit) = text.split_once('=').ok_or("expected QUOTA=LIMIT, such as producer_byte_rate=1000000")?;
-    let limit = limit.parse().map_err(|_| format!("`{limit}` is no number"))?;
+fn limit(text: &str) -> Result<(String, f64), InvalidInput> {
+    let malformed = || InvalidInput::new("expected QUOTA=LIMIT, such as producer_byte_rate=1000000");
+    let (name, limit) = text.split_once('=').ok_or_else(malformed)?;
+    let limit = limit.parse().map_err(|_| InvalidInput::new(format!("`{limit}` is no number")))?;
     Ok((name.to_owned(), limit))
 }

@@ -8,6 +8,7 @@ use client::{Mechanism, Sasl, ScramHash};
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::password;
 use crate::failure::Failure;
+use crate::input::error::InvalidInput;
 
 /// The variable with the password of `--as`.
 const PASSWORD: &str = "OTTLA_PASSWORD";
@@ -89,9 +90,9 @@ impl Login {
     }
 }
 
-fn mechanism(text: &str) -> Result<Mechanism, String> {
+fn mechanism(text: &str) -> Result<Mechanism, InvalidInput> {
     let found = Mechanism::parse(&text.to_ascii_uppercase()).filter(|found| *found != Mechanism::OauthBearer);
     found.ok_or_else(|| {
-        "possible are PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512; --token-file is for OAUTHBEARER".to_owned()
+        InvalidInput::new("possible are PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512; --token-file is for OAUTHBEARER")
     })
 }

@@ -1,16 +1,18 @@
 //! Parsers for times and durations in arguments, in the formats of Kafka's tools and in shorter ones.
 
+use crate::input::error::InvalidInput;
+
 /// Parses a time and returns it in milliseconds since 1970.
 ///
 /// Times have the form `2026-11-21T14:02:00.500`, in UTC unless an offset such as `+01:00` follows, or `@` and milliseconds.
 /// Earlier times than 1970 are returned as 0, because negative numbers have other meanings in requests.
-pub fn parse(text: &str) -> Result<i64, String> {
+pub fn parse(text: &str) -> Result<i64, InvalidInput> {
     let parsed = match text.strip_prefix('@') {
         Some(ms) => ms.parse().ok(),
         None => calendar(text),
     };
     parsed.map(|ms: i64| ms.max(0)).ok_or_else(|| {
-        "a time such as 2026-11-21T14:02:00.000Z, or @ and milliseconds since 1970, is expected".to_owned()
+        InvalidInput::new("a time such as 2026-11-21T14:02:00.000Z, or @ and milliseconds since 1970, is expected")
     })
 }
 
@@ -71,9 +73,9 @@ fn days(year: i64, month: i64, day: i64) -> i64 {
 }
 
 /// Parses a duration such as `90s`, `15m`, `2h`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in milliseconds.
-pub fn parse_duration(text: &str) -> Result<i64, String> {
+pub fn parse_duration(text: &str) -> Result<i64, InvalidInput> {
     let parsed = if text.starts_with('P') { iso_duration(text) } else { short_duration(text) };
-    parsed.ok_or_else(|| "a duration such as 90s, 15m, 2h, 7d or P1DT2H30M is expected".to_owned())
+    parsed.ok_or_else(|| InvalidInput::new("a duration such as 90s, 15m, 2h, 7d or P1DT2H30M is expected"))
 }
 
 fn short_duration(text: &str) -> Option<i64> {

@@ -6,11 +6,13 @@ use clap::builder::TypedValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, Command};
 
+use crate::input::error::InvalidInput;
+
 /// Parses `key=value`. The value may be empty and may contain `=`.
-pub fn key_value(text: &str) -> Result<(String, String), String> {
+pub fn key_value(text: &str) -> Result<(String, String), InvalidInput> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
-        _ => Err("KEY=VALUE is expected".to_owned()),
+        _ => Err(InvalidInput::new("KEY=VALUE is expected")),
     }
 }
 
@@ -24,7 +26,7 @@ impl TypedValueParser for SettingParser {
     fn parse_ref(&self, command: &Command, _: Option<&Arg>, argument: &OsStr) -> Result<Self::Value, clap::Error> {
         let refused =
             |reason| clap::Error::raw(ErrorKind::ValueValidation, format!("--set: {reason}\n")).with_cmd(command);
-        let text = argument.to_str().ok_or_else(|| refused("the setting is not UTF-8".to_owned()))?;
+        let text = argument.to_str().ok_or_else(|| refused(InvalidInput::new("the setting is not UTF-8")))?;
         key_value(text).map_err(refused)
     }
 }

@@ -8,6 +8,7 @@ use tls::{Authority, Certificate, ClientCertificate, Name, Server};
 
 use crate::connection::options::Connect;
 use crate::failure::Failure;
+use crate::input::error::InvalidInput;
 use crate::output::Output;
 use crate::output::formatting::plural;
 
@@ -243,10 +244,12 @@ fn described(kind: &str, certificate: &Certificate, now_ms: i64) -> serde_json::
 
 /// Returns the client name `text` if it has only letters, digits and `-_.@` and begins with a letter or digit, so that it is safe
 /// as the name of a file and in a distinguished name.
-fn client_name(text: &str) -> Result<String, String> {
+fn client_name(text: &str) -> Result<String, InvalidInput> {
     let is_safe = |character: char| character.is_ascii_alphanumeric() || "-_.@".contains(character);
     match text.starts_with(|first: char| first.is_ascii_alphanumeric()) && text.chars().all(is_safe) {
         true => Ok(text.to_owned()),
-        false => Err("a name begins with a letter or digit, and has only letters, digits, and - _ . @".to_owned()),
+        false => {
+            Err(InvalidInput::new("a name begins with a letter or digit, and has only letters, digits, and - _ . @"))
+        }
     }
 }

@@ -12,6 +12,7 @@ use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramAddition};
 use crate::connection::options::Connect;
 use crate::connection::password;
 use crate::failure::Failure;
+use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
 use crate::input::signals::{Caught, Signals};
 use crate::output::Output;
@@ -224,10 +225,10 @@ fn environment(are_settings: bool) -> Result<Vec<(String, String)>, Failure> {
 }
 
 /// Parses the address `HOST:PORT`, or a port alone, which is then on 127.0.0.1.
-pub fn address(text: &str) -> Result<String, String> {
+pub fn address(text: &str) -> Result<String, InvalidInput> {
     let (host, port) = text.rsplit_once(':').unwrap_or(("127.0.0.1", text));
     match port.parse::<u16>() {
         Ok(port) if !host.contains("://") => Ok(format!("{host}:{port}")),
-        _ => Err("expected HOST:PORT, such as 0.0.0.0:9092, or a port".to_owned()),
+        _ => Err(InvalidInput::new("expected HOST:PORT, such as 0.0.0.0:9092, or a port")),
     }
 }

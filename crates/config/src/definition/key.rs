@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use crate::definition::key_support::{Rejection, Support};
 use crate::definition::validator::{Kind, Valid};
+use crate::error::InvalidValue;
 
 /// A configuration key whose values change the settings `C`. Built with a constructor such as [`int`] and the methods below.
 pub struct Key<C: 'static> {
@@ -147,7 +148,7 @@ impl<C> Key<C> {
     }
 
     /// Declares that Ottla obeys the configuration key: `set` parses a value and stores it in the settings.
-    pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), String>) -> Self {
+    pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), InvalidValue>) -> Self {
         self.support = Support::Obeyed(set);
         self
     }

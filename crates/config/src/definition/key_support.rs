@@ -1,11 +1,13 @@
 //! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`Support`]): it obeys the key, accepts
 //! only Kafka's default, or ignores the key. Also defines the reasons why a value is refused ([`Rejection`]).
 
+use crate::error::InvalidValue;
+
 /// The effect of a configuration key in Ottla. `C` is the type of the settings that the key changes.
 pub enum Support<C: 'static> {
     /// Ottla obeys the configuration key: the function parses a value and stores it in the settings. Its error describes the
     /// valid values.
-    Obeyed(fn(&mut C, &str) -> Result<(), String>),
+    Obeyed(fn(&mut C, &str) -> Result<(), InvalidValue>),
     /// Ottla accepts only one value of the configuration key, which is Kafka's default and stands in the first text. The second
     /// text is the reason.
     Only(&'static str, &'static str),
@@ -52,7 +54,8 @@ impl<C> Support<C> {
     pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, Rejection> {
         match self {
             Support::Obeyed(set) => {
-                let invalid = |reason| Rejection::Invalid { value: value.to_owned(), reason };
+                let invalid =
+                    |reason: InvalidValue| Rejection::Invalid { value: value.to_owned(), reason: reason.to_string() };
                 set(settings, value).map(|()| None).map_err(invalid)
             }
             Support::Only(accepted, reason) if *accepted != value => {

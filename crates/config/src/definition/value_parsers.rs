@@ -2,43 +2,45 @@
 
 use std::time::Duration;
 
+use crate::error::InvalidValue;
+
 /// Stores a parsed value in `field`, or returns the error of the parser.
-pub fn put<T>(field: &mut T, value: Result<T, String>) -> Result<(), String> {
+pub fn put<T>(field: &mut T, value: Result<T, InvalidValue>) -> Result<(), InvalidValue> {
     *field = value?;
     Ok(())
 }
 
 /// Parses a whole number whose bounds were checked before.
-pub fn number<T: TryFrom<i64>>(value: &str) -> Result<T, String> {
+pub fn number<T: TryFrom<i64>>(value: &str) -> Result<T, InvalidValue> {
     let number = value.trim().parse::<i64>().ok().and_then(|number| T::try_from(number).ok());
-    number.ok_or_else(|| "Not a number in the range of this setting".to_owned())
+    number.ok_or_else(|| InvalidValue::new("Not a number in the range of this setting"))
 }
 
 /// Parses a decimal number whose bounds were checked before.
-pub fn decimal(value: &str) -> Result<f64, String> {
-    value.trim().parse().map_err(|_| "Not a number of type DOUBLE".to_owned())
+pub fn decimal(value: &str) -> Result<f64, InvalidValue> {
+    value.trim().parse().map_err(|_| InvalidValue::new("Not a number of type DOUBLE"))
 }
 
 /// Parses a whole number from `least` to `most`, both included.
-pub fn bounded<T: TryFrom<i64>>(value: &str, least: i64, most: i64) -> Result<T, String> {
-    let number: i64 = value.trim().parse().map_err(|_| "Not a number".to_owned())?;
+pub fn bounded<T: TryFrom<i64>>(value: &str, least: i64, most: i64) -> Result<T, InvalidValue> {
+    let number: i64 = value.trim().parse().map_err(|_| InvalidValue::new("Not a number"))?;
     if number < least {
-        return Err(format!("Value must be at least {least}"));
+        return Err(InvalidValue::new(format!("Value must be at least {least}")));
     }
     let converted = (number <= most).then(|| T::try_from(number).ok()).flatten();
-    converted.ok_or_else(|| format!("Value must be no more than {most}"))
+    converted.ok_or_else(|| InvalidValue::new(format!("Value must be no more than {most}")))
 }
 
 /// Parses a number of milliseconds, at least 0.
-pub fn millis(value: &str) -> Result<Duration, String> {
+pub fn millis(value: &str) -> Result<Duration, InvalidValue> {
     bounded(value, 0, i64::MAX).map(Duration::from_millis)
 }
 
 /// Parses `true` or `false`, in upper or lower case.
-pub fn boolean(value: &str) -> Result<bool, String> {
+pub fn boolean(value: &str) -> Result<bool, InvalidValue> {
     match value.trim().to_ascii_lowercase().as_str() {
         "true" => Ok(true),
         "false" => Ok(false),
-        _ => Err("Expected value to be either true or false".to_owned()),
+        _ => Err(InvalidValue::new("Expected value to be either true or false")),
     }
 }

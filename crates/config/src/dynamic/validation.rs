@@ -35,16 +35,15 @@ pub struct Rules {
 impl ConfigRules for Rules {
     fn check(&self, resource: &ConfigResource, configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         match resource {
-            ConfigResource::Topic(_) => topic::check(configs).map_err(Refusal::InvalidConfig)?,
+            ConfigResource::Topic(_) => topic::check(configs)?,
             ConfigResource::Broker(_) => check_broker(configs, false)?,
             ConfigResource::DefaultBroker => check_broker(configs, true)?,
             ConfigResource::ClientMetrics(_) => client_metrics::check(configs)?,
             ConfigResource::Group(_) => group::check(configs, &self.bounds)?,
         }
         match (resource, configs.get(cordon::KEY)) {
-            (ConfigResource::Broker(_), Some(value)) => {
-                cordon::check_change(value, &self.log_dirs).map_err(Refusal::InvalidRequest)
-            }
+            (ConfigResource::Broker(_), Some(value)) => cordon::check_change(value, &self.log_dirs)
+                .map_err(|reason| Refusal::InvalidRequest(reason.to_string())),
             _ => Ok(()),
         }
     }

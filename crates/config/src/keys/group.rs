@@ -8,12 +8,13 @@ use metadata::Refusal;
 use super::broker;
 use crate::definition::key::{Key, Scope, flag, int, text};
 use crate::definition::validator::Valid;
+use crate::error::InvalidValue;
 use crate::settings::consumer_group_bounds::{Bounds, ConsumerBounds};
 
 const NOT_YET: &str = "the value is stored until groups of this kind are served";
 /// The function for keys that consumer groups obey. It stores nothing, because the coordinator reads the values from the cluster
 /// metadata.
-const READ_FROM_METADATA: fn(&mut (), &str) -> Result<(), String> = |(), _| Ok(());
+const READ_FROM_METADATA: fn(&mut (), &str) -> Result<(), InvalidValue> = |(), _| Ok(());
 
 /// All configuration keys that a single group has in Kafka 4.3.
 pub const KEYS: &[Key<()>] = &[
@@ -136,20 +137,21 @@ pub const KEYS: &[Key<()>] = &[
 
 /// Rejects configs that a group can't have, with Kafka's error messages. `bounds` limits the values of consumer groups.
 pub fn check(configs: &BTreeMap<&str, &str>, bounds: &ConsumerBounds) -> Result<(), Refusal> {
-    configs.iter().try_for_each(|(name, value)| check_one(name, value, bounds)).map_err(Refusal::InvalidConfig)
+    let checked = configs.iter().try_for_each(|(name, value)| check_one(name, value, bounds));
+    checked.map_err(|reason| Refusal::InvalidConfig(reason.to_string()))
 }
 
-fn check_one(name: &str, value: &str, bounds: &ConsumerBounds) -> Result<(), String> {
+fn check_one(name: &str, value: &str, bounds: &ConsumerBounds) -> Result<(), InvalidValue> {
     let known = KEYS.iter().find(|key| key.info.name == name);
-    let known = known.ok_or_else(|| format!("Unknown group config name: {name}"))?;
-    known.info.check(value).map_err(|rejection| rejection.text(name, value))?;
+    let known = known.ok_or_else(|| InvalidValue::new(format!("Unknown group config name: {name}")))?;
+    known.info.check(value).map_err(|rejection| InvalidValue::new(rejection.text(name, value)))?;
     let Ok(value) = value.trim().parse::<i64>() else { return Ok(()) };
     let Bounds { least, most } = bounds_of(name, bounds);
     if value < least {
-        return Err(format!("{name} must be greater than or equal to {}", bound_name(name, "min")));
+        return Err(InvalidValue::new(format!("{name} must be greater than or equal to {}", bound_name(name, "min"))));
     }
     if value > most {
-        return Err(format!("{name} must be less than or equal to {}", bound_name(name, "max")));
+        return Err(InvalidValue::new(format!("{name} must be less than or equal to {}", bound_name(name, "max"))));
     }
     Ok(())
 }

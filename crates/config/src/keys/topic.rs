@@ -5,12 +5,14 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use metadata::Refusal;
 use record::{Compression, TimestampType};
 
 use crate::definition::key::{Key, Scope, double, flag, int, list, long, text};
 use crate::definition::unsupported_reasons::NO_REMOTE;
 use crate::definition::validator::Valid;
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
+use crate::error::InvalidValue;
 use crate::settings::replication::ThrottledReplicas;
 pub use crate::settings::topic::Cleanup;
 use crate::settings::topic::TopicConfig;
@@ -258,48 +260,52 @@ const PREALLOCATED: &str = "Ottla does not preallocate files";
 /// Checks the configs that are set for a topic: first each value, then values that may contradict each other.
 ///
 /// # Errors
-/// The message for the error INVALID_CONFIG.
-pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), String> {
-    TopicConfig::default().with(configs.iter().map(|(key, value)| (*key, Some(*value))))?;
+/// [`Refusal::InvalidConfig`] with Kafka's message.
+pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
+    let pairs = configs.iter().map(|(key, value)| (*key, Some(*value)));
+    TopicConfig::default().with(pairs).map_err(|reason| Refusal::InvalidConfig(reason.to_string()))?;
     let lag = |key, default| configs.get(key).and_then(|value| value.trim().parse::<i64>().ok()).unwrap_or(default);
     let (least, most) = (lag("min.compaction.lag.ms", 0), lag("max.compaction.lag.ms", i64::MAX));
     match least <= most {
         true => Ok(()),
-        false => Err(format!(
+        false => Err(Refusal::InvalidConfig(format!(
             "conflict topic config setting min.compaction.lag.ms ({least}) > max.compaction.lag.ms ({most})"
-        )),
+        ))),
     }
 }
 
 /// Parses the value of `compression.type`. Returns `None` for `producer`, which keeps the producer's compression.
-fn compression(value: &str) -> Result<Option<Compression>, String> {
+fn compression(value: &str) -> Result<Option<Compression>, InvalidValue> {
     match value.trim() {
         "producer" => Ok(None),
         "uncompressed" => Ok(Some(Compression::None)),
         name => {
             let codec = Compression::ALL.into_iter().find(|codec| codec.name() == name);
-            codec.map(Some).ok_or_else(|| "there is no such codec".to_owned())
+            codec.map(Some).ok_or_else(|| InvalidValue::new("there is no such codec"))
         }
     }
 }
 
 /// Parses the value of `compression.gzip.level`. Returns `None` for -1, gzip's default.
-fn gzip_level(value: &str) -> Result<Option<i32>, String> {
+fn gzip_level(value: &str) -> Result<Option<i32>, InvalidValue> {
     number(value).map(|level: i32| Some(level).filter(|level| *level != -1))
 }
 
-fn timestamp_type(value: &str) -> Result<TimestampType, String> {
+fn timestamp_type(value: &str) -> Result<TimestampType, InvalidValue> {
     match value.trim() {
         "CreateTime" => Ok(TimestampType::CreateTime),
         "LogAppendTime" => Ok(TimestampType::LogAppendTime),
-        _ => Err("there is no such timestamp type".to_owned()),
+        _ => Err(InvalidValue::new("there is no such timestamp type")),
     }
 }
 
 impl TopicConfig {
-    /// Returns these settings changed by the stored configs `pairs` of a topic, and one message for each value that was ignored.
+    /// Returns these settings changed by the stored configs `pairs` of a topic, and the reason for each value that was ignored.
     /// A newer version may have stored values that this one refuses. If such a value decides when records are deleted, none are.
-    pub fn with_stored<'p>(&self, pairs: impl IntoIterator<Item = (&'p str, &'p str)>) -> (TopicConfig, Vec<String>) {
+    pub fn with_stored<'p>(
+        &self,
+        pairs: impl IntoIterator<Item = (&'p str, &'p str)>,
+    ) -> (TopicConfig, Vec<InvalidValue>) {
         let (mut config, mut ignored) = (self.clone(), Vec::new());
         for (name, value) in pairs {
             match config.with([(name, Some(value))]) {
@@ -320,13 +326,17 @@ impl TopicConfig {
     ///
     /// # Errors
     /// The message for the error INVALID_CONFIG.
-    pub fn with<'p>(&self, pairs: impl IntoIterator<Item = (&'p str, Option<&'p str>)>) -> Result<TopicConfig, String> {
+    pub fn with<'p>(
+        &self,
+        pairs: impl IntoIterator<Item = (&'p str, Option<&'p str>)>,
+    ) -> Result<TopicConfig, InvalidValue> {
         let mut config = self.clone();
         for (name, value) in pairs {
-            let value = value.ok_or_else(|| format!("Null value not supported for topic configs: {name}"))?;
+            let value = value
+                .ok_or_else(|| InvalidValue::new(format!("Null value not supported for topic configs: {name}")))?;
             let known = KEYS.iter().find(|key| key.info.name == name);
-            let known = known.ok_or_else(|| format!("Unknown topic config name: {name}"))?;
-            known.apply(&mut config, value).map_err(|rejection| rejection.text(name, value))?;
+            let known = known.ok_or_else(|| InvalidValue::new(format!("Unknown topic config name: {name}")))?;
+            known.apply(&mut config, value).map_err(|rejection| InvalidValue::new(rejection.text(name, value)))?;
         }
         Ok(config)
     }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use access::{Principal, Settings};
 
 use crate::definition::value_parsers::boolean;
-use crate::error::ConfigError;
+use crate::error::{ConfigError, InvalidValue};
 
 /// The value of `authorizer.class.name` that switches the authorizer on: the class of Apache Kafka that decides in the same way.
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -35,11 +35,13 @@ pub enum Authorization {
 
 impl Authorization {
     /// Parses the value of `authorizer.class.name`.
-    pub(crate) fn parse(class: &str) -> Result<Authorization, String> {
+    pub(crate) fn parse(class: &str) -> Result<Authorization, InvalidValue> {
         match class {
             "" => Ok(Authorization::Off),
             STANDARD_AUTHORIZER => Ok(Authorization::On(Settings::default())),
-            _ => Err(format!("Ottla loads no Java classes, but decides like {STANDARD_AUTHORIZER}: set that one")),
+            _ => Err(InvalidValue::new(format!(
+                "Ottla loads no Java classes, but decides like {STANDARD_AUTHORIZER}: set that one"
+            ))),
         }
     }
 
@@ -87,11 +89,12 @@ fn needs_authorizer((key, value): &(&str, &String)) -> bool {
     if *key == SUPER_USERS { !value.is_empty() } else { boolean(value) != Ok(true) }
 }
 
-fn super_users(value: &str) -> Result<HashSet<Principal>, String> {
+fn super_users(value: &str) -> Result<HashSet<Principal>, InvalidValue> {
     let users = value.split(';').map(str::trim).filter(|user| !user.is_empty());
     let principal = |user| {
-        Principal::parse(user)
-            .ok_or_else(|| format!("`{user}` is no principal: separate principals such as User:alice by semicolons"))
+        Principal::parse(user).ok_or_else(|| {
+            InvalidValue::new(format!("`{user}` is no principal: separate principals such as User:alice by semicolons"))
+        })
     };
     users.map(principal).collect()
 }

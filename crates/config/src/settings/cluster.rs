@@ -10,7 +10,7 @@ use metadata::SecurityProtocol;
 use record::BrokerId;
 
 use super::listener::{Endpoint, Listener};
-use crate::error::ConfigError;
+use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of a node as a member of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -175,18 +175,19 @@ impl NamingKeys {
 }
 
 /// Parses `process.roles`, whose words were checked before. Refuses an empty list.
-pub fn roles(value: &str) -> Result<Roles, String> {
+pub fn roles(value: &str) -> Result<Roles, InvalidValue> {
     let has = |role| value.split(',').any(|word| word.trim() == role);
     match (has("broker"), has("controller")) {
-        (false, false) => Err("a role is needed: broker, controller, or both".to_owned()),
+        (false, false) => Err(InvalidValue::new("a role is needed: broker, controller, or both")),
         (broker, controller) => Ok(Roles { broker, controller }),
     }
 }
 
 /// Parses a list of `HOST:PORT`, such as the value of `controller.quorum.bootstrap.servers`.
-pub fn addresses(value: &str) -> Result<Vec<NamedNode>, String> {
+pub fn addresses(value: &str) -> Result<Vec<NamedNode>, InvalidValue> {
     let parse = |entry: &str| {
-        let address = Endpoint::parse(entry).ok_or_else(|| format!("expected HOST:PORT, not {entry}"))?;
+        let address =
+            Endpoint::parse(entry).ok_or_else(|| InvalidValue::new(format!("expected HOST:PORT, not {entry}")))?;
         Ok(NamedNode { id: None, address })
     };
     entries(value).map(parse).collect()
@@ -194,19 +195,20 @@ pub fn addresses(value: &str) -> Result<Vec<NamedNode>, String> {
 
 /// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0, by which
 /// Kafka names voters whose address isn't known yet.
-pub fn voters(value: &str) -> Result<Vec<NamedNode>, String> {
+pub fn voters(value: &str) -> Result<Vec<NamedNode>, InvalidValue> {
     let parse = |entry: &str| {
         let (id, address) = entry.split_once('@')?;
         let id: i32 = id.trim().parse().ok().filter(|id| *id >= 0)?;
         Some(NamedNode { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
     };
-    let parsed = entries(value).map(|entry| parse(entry).ok_or_else(|| format!("expected ID@HOST:PORT, not {entry}")));
+    let parsed = entries(value)
+        .map(|entry| parse(entry).ok_or_else(|| InvalidValue::new(format!("expected ID@HOST:PORT, not {entry}"))));
     parsed.filter(|voter| !matches!(voter, Ok(voter) if voter.address.host == "0.0.0.0")).collect()
 }
 
 /// Parses a number of milliseconds from 0 on. Returns at least one millisecond, because work that repeats after no time would
 /// never end.
-pub fn period(value: &str) -> Result<Duration, String> {
+pub fn period(value: &str) -> Result<Duration, InvalidValue> {
     crate::definition::value_parsers::millis(value).map(|period| period.max(Duration::from_millis(1)))
 }
 

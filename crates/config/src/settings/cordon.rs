@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::error::InvalidValue;
+
 /// The name of the configuration key for log directories that get no new partitions.
 pub const KEY: &str = "cordoned.log.dirs";
 /// The entry of `cordoned.log.dirs` that stands for all log directories.
@@ -16,20 +18,20 @@ pub fn entries(value: &str) -> Vec<String> {
 ///
 /// # Errors
 /// Kafka's error message for this mistake at startup.
-pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), String> {
+pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), InvalidValue> {
     if entries == [ALL] {
         return Ok(());
     }
     if entries.iter().any(|entry| entry == ALL) {
-        return Err(format!("When {KEY} is set to {ALL}, it must not contain other values"));
+        return Err(InvalidValue::new(format!("When {KEY} is set to {ALL}, it must not contain other values")));
     }
     let missing: Vec<&str> = missing(entries, log_dirs).collect();
     match missing.is_empty() {
         true => Ok(()),
-        false => Err(format!(
+        false => Err(InvalidValue::new(format!(
             "All entries in {KEY} must be present in log.dirs or log.dir. Missing entries : {}",
             missing.join(",")
-        )),
+        ))),
     }
 }
 
@@ -37,16 +39,16 @@ pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), String> {
 ///
 /// # Errors
 /// Kafka's error message for this mistake at run time.
-pub fn check_change(value: &str, log_dirs: &[PathBuf]) -> Result<(), String> {
+pub fn check_change(value: &str, log_dirs: &[PathBuf]) -> Result<(), InvalidValue> {
     let entries = entries(value);
     if entries == [ALL] {
         return Ok(());
     }
     match missing(&entries, log_dirs).next() {
         None => Ok(()),
-        Some(entry) => Err(format!(
+        Some(entry) => Err(InvalidValue::new(format!(
             "Invalid entry in {KEY}: {entry}. All cordoned log dirs must be entries of log.dirs or log.dir."
-        )),
+        ))),
     }
 }
 
@@ -62,8 +64,10 @@ mod tests {
     #[test]
     fn only_log_directories_can_be_cordoned() {
         let dirs = [PathBuf::from("/a"), PathBuf::from("/b")];
-        let at_startup = |value: &str| check(&entries(value), &dirs).err().unwrap_or_default();
-        let at_run_time = |value: &str| check_change(value, &dirs).err().unwrap_or_default();
+        let at_startup =
+            |value: &str| check(&entries(value), &dirs).err().map(|reason| reason.to_string()).unwrap_or_default();
+        let at_run_time =
+            |value: &str| check_change(value, &dirs).err().map(|reason| reason.to_string()).unwrap_or_default();
         for valid in ["", "*", "/a", "/b, /a"] {
             assert_eq!((at_startup(valid), at_run_time(valid)), (String::new(), String::new()), "{valid}");
         }

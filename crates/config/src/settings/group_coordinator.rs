@@ -7,7 +7,7 @@ use coordinator::{MigrationPolicy, Settings};
 use record::Compression;
 
 use super::consumer_group_bounds::{Bounds, ConsumerBounds};
-use crate::error::ConfigError;
+use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
 #[derive(Debug, Clone)]
@@ -76,47 +76,47 @@ impl GroupsConfig {
 }
 
 /// Parses the number that stands for a compression type in `offsets.topic.compression.codec`: 0 to 4.
-pub fn codec(value: &str) -> Result<Compression, String> {
+pub fn codec(value: &str) -> Result<Compression, InvalidValue> {
     match value.trim() {
         "0" => Ok(Compression::None),
         "1" => Ok(Compression::Gzip),
         "2" => Ok(Compression::Snappy),
         "3" => Ok(Compression::Lz4),
         "4" => Ok(Compression::Zstd),
-        _ => Err(format!("Unknown compression type id: {}", value.trim())),
+        _ => Err(InvalidValue::new(format!("Unknown compression type id: {}", value.trim()))),
     }
 }
 
 /// Parses the value of `group.consumer.migration.policy`, in upper or lower case.
-pub fn migration_policy(value: &str) -> Result<MigrationPolicy, String> {
+pub fn migration_policy(value: &str) -> Result<MigrationPolicy, InvalidValue> {
     match value.trim().to_ascii_lowercase().as_str() {
         "bidirectional" => Ok(MigrationPolicy::Bidirectional),
         "upgrade" => Ok(MigrationPolicy::Upgrade),
         "downgrade" => Ok(MigrationPolicy::Downgrade),
         "disabled" => Ok(MigrationPolicy::Disabled),
-        _ => Err("there is no such policy".to_owned()),
+        _ => Err(InvalidValue::new("there is no such policy")),
     }
 }
 
 /// Parses the value of `group.consumer.assignors`, a list of assignors, each by its name or by the name of its class in Kafka.
 /// Returns their names.
-pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, String> {
+pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidValue> {
     let parse = |name: &str| match name {
         "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => Ok("uniform".into()),
         "range" | "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => Ok("range".into()),
-        other => Err(format!("unknown assignor {other}: Ottla has uniform and range")),
+        other => Err(InvalidValue::new(format!("unknown assignor {other}: Ottla has uniform and range"))),
     };
     let names = value.split(',').map(str::trim).filter(|name| !name.is_empty());
     let assignors: Vec<_> = names.map(parse).collect::<Result<_, _>>()?;
-    if assignors.is_empty() { Err("at least one assignor is needed".to_owned()) } else { Ok(assignors) }
+    if assignors.is_empty() { Err(InvalidValue::new("at least one assignor is needed")) } else { Ok(assignors) }
 }
 
 /// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`, as Kafka
 /// does.
-pub fn serves_consumer_protocol(value: &str) -> Result<bool, String> {
+pub fn serves_consumer_protocol(value: &str) -> Result<bool, InvalidValue> {
     let mut protocols = value.split(',').map(str::trim);
     if protocols.clone().any(|protocol| protocol == "classic") {
         return Ok(protocols.any(|protocol| protocol == "consumer"));
     }
-    Err("Disabling the 'classic' protocol is not supported.".to_owned())
+    Err(InvalidValue::new("Disabling the 'classic' protocol is not supported."))
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::error::FileError;
+
 /// The file with Java's login configuration (`java.security.auth.login.config`). `Debug` shows only the path.
 #[derive(Clone)]
 pub struct LoginFile {
@@ -10,7 +12,7 @@ pub struct LoginFile {
     pub path: String,
     /// The text of the file, or the reason why it can't be read. As in Kafka, the error counts only for a listener
     /// without `sasl.jaas.config`.
-    pub text: Result<String, String>,
+    pub text: Result<String, FileError>,
     /// Java's system properties (`-DNAME=VALUE`), which the file may contain as `${NAME}`.
     pub properties: BTreeMap<String, String>,
 }

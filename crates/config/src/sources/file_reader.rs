@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::error::FileError;
 use crate::file_format::text_encoding;
 
 type Read = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
@@ -25,15 +26,16 @@ impl Files {
         !self.read(path).is_err_and(is_missing)
     }
 
-    /// Returns the text of a file. The error is a clause that names the path and the cause.
-    pub(crate) fn text(&self, path: &str) -> Result<String, String> {
-        let bytes = self.read(path).map_err(|error| format!("cannot read {path}: {error}"))?;
-        let text = text_encoding::decode(&bytes).map_err(|error| format!("{path}:{}: {}", error.line, error.reason))?;
+    /// Returns the text of a file.
+    pub(crate) fn text(&self, path: &str) -> Result<String, FileError> {
+        let bytes = self.read(path).map_err(|error| FileError(format!("cannot read {path}: {error}")))?;
+        let text = text_encoding::decode(&bytes)
+            .map_err(|error| FileError(format!("{path}:{}: {}", error.line, error.reason)))?;
         Ok(text.into_owned())
     }
 
     /// Returns the text of a file with a single value, without the line break at its end.
-    pub(crate) fn value(&self, path: &str) -> Result<String, String> {
+    pub(crate) fn value(&self, path: &str) -> Result<String, FileError> {
         Ok(self.text(path)?.trim_end_matches(['\r', '\n']).to_owned())
     }
 

@@ -99,7 +99,7 @@ pub fn login_module(
         });
     }
     let Some(file) = &config.login_file else { return Ok(None) };
-    let text = file.text.as_ref().map_err(|reason| AuthenticationError::JaasFile(reason.clone()))?;
+    let text = file.text.as_ref().map_err(|reason| AuthenticationError::JaasFile(reason.to_string()))?;
     let sections = LoginSections::parse(text, &file.properties)
         .map_err(|error| AuthenticationError::JaasFile(format!("{}: {error}", file.path)))?;
     let modules = sections.of_listener(name);

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::reset_plan::{PartitionOffsets, Target, TopicPartitions, from_file, new_offset, topic_partitions};
 use crate::failure::Failure;
 use crate::input::datetime;
+use crate::input::error::InvalidInput;
 use crate::output::formatting::plural;
 use crate::output::{Output, table};
 
@@ -124,7 +125,7 @@ async fn chosen_partitions(
     if let Some(path) = &args.to.from_file {
         let mut bytes = Vec::new();
         crate::input::file::open(path)?.0.read_to_end(&mut bytes)?;
-        let text = decode(&bytes).map_err(|error| error.to_string());
+        let text = decode(&bytes).map_err(InvalidInput::new);
         let offsets = text.and_then(|text| from_file(&text, &args.group));
         let offsets = offsets.map_err(|wrong| Failure::usage(format!("{}: {wrong}", path.display())))?;
         return Ok(offsets.into_iter().map(|(partition, offset)| (partition, Some(offset))).collect());

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use client::{Offset, PartitionIndex, TopicPartition};
 use config::text_encoding::lines;
 
+use crate::input::error::InvalidInput;
+
 /// The partitions of a topic that the user chose: `orders` for all of them, or `orders:0,3`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicPartitions {
@@ -15,8 +17,8 @@ pub struct TopicPartitions {
 }
 
 /// Parses the value of `--topic`: `TOPIC` or `TOPIC:PARTITION,..`.
-pub fn topic_partitions(text: &str) -> Result<TopicPartitions, String> {
-    let wrong = || "expected TOPIC or TOPIC:PARTITION[,PARTITION..]".to_owned();
+pub fn topic_partitions(text: &str) -> Result<TopicPartitions, InvalidInput> {
+    let wrong = || InvalidInput::new("expected TOPIC or TOPIC:PARTITION[,PARTITION..]");
     // The names of topics contain no colon.
     let (topic, partitions) = match text.split_once(':') {
         None => (text, Vec::new()),
@@ -40,14 +42,14 @@ fn partition(text: &str) -> Option<PartitionIndex> {
 ///
 /// # Errors
 /// A line has another form, two lines have different offsets for a partition, or no line is for the group.
-pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)>, String> {
+pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)>, InvalidInput> {
     let mut offsets: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
     // A spreadsheet writes the separators of an empty row.
     let has_fields = |line: &str| !line.trim_matches([',', ';', '\t', ' ']).is_empty() && !line.starts_with('#');
     let lines = lines(text).map(str::trim).zip(1..).filter(|(line, _)| has_fields(line));
     let (mut others, mut doubtful, mut has_short_lines) = (None, None, false);
     for (index, (line, number)) in lines.enumerate() {
-        let wrong = |what: &str| format!("line {number}: {what}");
+        let wrong = |what: &str| InvalidInput::new(format!("line {number}: {what}"));
         let fields = fields(line).ok_or_else(|| wrong("a quote is not closed"))?;
         if index == 0
             && line.to_ascii_lowercase().contains("partition")
@@ -82,15 +84,15 @@ pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)
         }
     }
     if let Some(number) = doubtful.filter(|_| has_short_lines || offsets.is_empty()) {
-        return Err(format!(
+        return Err(InvalidInput::new(format!(
             "line {number}: four fields, but the first is not the group; write offsets without separators"
-        ));
+        )));
     }
     match others {
         Some(other) if offsets.is_empty() => {
-            Err(format!("no line is for group `{group}`; the first one is for `{other}`"))
+            Err(InvalidInput::new(format!("no line is for group `{group}`; the first one is for `{other}`")))
         }
-        _ if offsets.is_empty() => Err("the file has no line topic,partition,offset".to_owned()),
+        _ if offsets.is_empty() => Err(InvalidInput::new("the file has no line topic,partition,offset")),
         _ => Ok(offsets.into_iter().collect()),
     }
 }
@@ -191,9 +193,12 @@ mod tests {
         for wrong in ["t,0", "t,x,5", "t,0,-1", "a,b,c,d,e", "", "other,t,0,5", "t,0,5,x", "t,0,", "t,0,1.2E+09"] {
             assert!(from_file(wrong, "g").is_err(), "{wrong}");
         }
-        assert!(from_file("topic,offset,partition\nt,1,0", "g").unwrap_err().starts_with("line 1"));
-        assert!(from_file("t,0,1\n\nt", "g").unwrap_err().starts_with("line 3"));
-        assert!(from_file("t,0,1\nt,0,2", "g").unwrap_err().starts_with("line 2"), "two offsets for one partition");
+        assert!(from_file("topic,offset,partition\nt,1,0", "g").unwrap_err().to_string().starts_with("line 1"));
+        assert!(from_file("t,0,1\n\nt", "g").unwrap_err().to_string().starts_with("line 3"));
+        assert!(
+            from_file("t,0,1\nt,0,2", "g").unwrap_err().to_string().starts_with("line 2"),
+            "two offsets for one partition"
+        );
     }
 
     #[test]
@@ -220,7 +225,7 @@ mod tests {
     fn an_offset_with_separators_is_refused_instead_of_skipped() {
         for row in ["t,1,\"1,500\"", "t,1,1,500", "t;1;\"1,500\"", "t;1;1.500", "g,t,1,\"1,500\"", "t,1,\"1500"] {
             for file in [format!("t,0,5\n{row}"), format!("\n{row}\nt,0,5")] {
-                assert!(from_file(&file, "g").is_err_and(|wrong| wrong.starts_with("line 2")), "{file}");
+                assert!(from_file(&file, "g").is_err_and(|wrong| wrong.to_string().starts_with("line 2")), "{file}");
             }
         }
         assert_eq!(from_file("\"a,\"\"b\"\"\",t,0,5\nother,7,0,5", "a,\"b\"").map(|offsets| offsets.len()), Ok(1));

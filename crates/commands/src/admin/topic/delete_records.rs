@@ -5,6 +5,7 @@ use serde_json::json;
 
 use crate::failure::Failure;
 use crate::input::confirmation::confirm;
+use crate::input::error::InvalidInput;
 use crate::output::Output;
 
 /// Delete the oldest records of a partition permanently
@@ -27,11 +28,11 @@ pub struct DeleteRecords {
     yes: bool,
 }
 
-fn before(text: &str) -> Result<DeleteBefore, String> {
+fn before(text: &str) -> Result<DeleteBefore, InvalidInput> {
     match text.parse::<i64>() {
         Ok(offset @ 0..) => Ok(DeleteBefore::Offset(Offset(offset))),
         _ if text == "end" => Ok(DeleteBefore::End),
-        _ => Err("expected an offset (0 or more) or `end`".to_owned()),
+        _ => Err(InvalidInput::new("expected an offset (0 or more) or `end`")),
     }
 }
 

@@ -6,6 +6,7 @@ use client::{Offset, Start, Timestamp};
 
 use super::format::{Format, Formatter};
 use crate::input::datetime;
+use crate::input::error::InvalidInput;
 use crate::output::Output;
 
 const EXAMPLES: &str = "\
@@ -87,7 +88,7 @@ pub enum ReadFrom {
 }
 
 /// Parses the value of the option `--from`: an offset, a time, `beginning`, `end`, or a number of last records.
-fn read_from(text: &str) -> Result<ReadFrom, String> {
+fn read_from(text: &str) -> Result<ReadFrom, InvalidInput> {
     let offset = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
     let at = match text {
         "beginning" => Some(Start::Beginning),
@@ -102,8 +103,7 @@ fn read_from(text: &str) -> Result<ReadFrom, String> {
     let found =
         last().or(at.map(ReadFrom::At)).or_else(|| time().map(|ms| ReadFrom::At(Start::Timestamp(Timestamp(ms)))));
     found.ok_or_else(|| {
-        "expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00, or @ and milliseconds since 1970"
-            .to_owned()
+        InvalidInput::new("expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00, or @ and milliseconds since 1970")
     })
 }
 

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use client::{Acks, Compression, Partitioner};
 
+use crate::input::error::InvalidInput;
 use crate::input::key_value::key_value;
 
 const EXAMPLES: &str = "\
@@ -95,25 +96,25 @@ impl Args {
     }
 }
 
-fn codec(text: &str) -> Result<Compression, String> {
+fn codec(text: &str) -> Result<Compression, InvalidInput> {
     let found = Compression::ALL.into_iter().find(|codec| codec.name() == text);
-    found.ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
+    found.ok_or_else(|| InvalidInput::new("expected none, gzip, snappy, lz4 or zstd"))
 }
 
-fn acks(text: &str) -> Result<Acks, String> {
+fn acks(text: &str) -> Result<Acks, InvalidInput> {
     match text {
         "all" | "-1" => Ok(Acks::All),
         "1" => Ok(Acks::Leader),
         "0" => Ok(Acks::None),
-        _ => Err("expected all, 1 or 0".to_owned()),
+        _ => Err(InvalidInput::new("expected all, 1 or 0")),
     }
 }
 
-fn partitioner(text: &str) -> Result<Partitioner, String> {
+fn partitioner(text: &str) -> Result<Partitioner, InvalidInput> {
     match text {
         "adaptive" => Ok(Partitioner::default()),
         "sticky" => Ok(Partitioner::Sticky),
         "round-robin" => Ok(Partitioner::RoundRobin),
-        _ => Err("expected adaptive, sticky or round-robin".to_owned()),
+        _ => Err(InvalidInput::new("expected adaptive, sticky or round-robin")),
     }
 }

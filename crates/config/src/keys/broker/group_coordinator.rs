@@ -6,6 +6,7 @@ use crate::definition::key::{Key, Scope, int, list, long, short, text};
 use crate::definition::unsupported_reasons::{LOAD_BUFFER, NO_GROUP_BUFFERS, NO_GROUP_THREADS, NO_LINGER};
 use crate::definition::validator::Valid;
 use crate::definition::value_parsers::{millis, number, put};
+use crate::error::InvalidValue;
 use crate::settings::Config;
 use crate::settings::group_coordinator::{assignors, codec, migration_policy, serves_consumer_protocol};
 
@@ -165,6 +166,6 @@ pub const KEYS: &[Key<Config>] = &[
 ];
 
 /// Parses a number of minutes, the value of a configuration key.
-fn minutes(value: &str) -> Result<Duration, String> {
+fn minutes(value: &str) -> Result<Duration, InvalidValue> {
     number(value).map(|minutes: u64| Duration::from_secs(minutes.saturating_mul(60)))
 }

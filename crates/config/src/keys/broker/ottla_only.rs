@@ -4,6 +4,7 @@ use metadata::decide::AlterConfigs;
 
 use crate::definition::key::{Key, Scope, flag, long, text};
 use crate::definition::value_parsers::{millis, number, put};
+use crate::error::InvalidValue;
 use crate::settings::Config;
 
 /// The name of the configuration key for the time in which each old segment is checked once.
@@ -54,12 +55,12 @@ pub const KEYS: &[Key<Config>] = &[
 ];
 
 /// Reads the name of a topic that isn't internal; an empty text stands for none.
-fn topic_name(value: &str) -> Result<Option<String>, String> {
+fn topic_name(value: &str) -> Result<Option<String>, InvalidValue> {
     let name = value.trim();
     match metadata::check_topic_name(name) {
         _ if name.is_empty() => Ok(None),
-        Ok(()) if name.starts_with("__") => Err("The topics whose names begin with __ are internal".to_owned()),
+        Ok(()) if name.starts_with("__") => Err(InvalidValue::new("The topics whose names begin with __ are internal")),
         Ok(()) => Ok(Some(name.to_owned())),
-        Err(error) => Err(error.told(name)),
+        Err(error) => Err(InvalidValue::new(error.told(name))),
     }
 }

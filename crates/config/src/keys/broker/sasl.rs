@@ -8,6 +8,7 @@ use crate::definition::unsupported_reasons::{
 };
 use crate::definition::validator::Valid;
 use crate::definition::value_parsers::{number, put};
+use crate::error::InvalidValue;
 use crate::settings::Config;
 
 /// The mechanisms that Ottla serves.
@@ -18,33 +19,33 @@ const KERBEROS: &str = "GSSAPI";
 const TOKEN_CHECKER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
 
 /// Checks a list of mechanisms. Accepts Kafka's default alone, which matters only where clients log in.
-fn mechanisms(value: &str) -> Result<(), String> {
+fn mechanisms(value: &str) -> Result<(), InvalidValue> {
     let names: Vec<&str> = value.split(',').map(str::trim).collect();
     if names == [KERBEROS] { Ok(()) } else { names.into_iter().try_for_each(served) }
 }
 
-fn mechanism(value: &str) -> Result<(), String> {
+fn mechanism(value: &str) -> Result<(), InvalidValue> {
     match value.trim() {
         KERBEROS => Ok(()),
-        "OAUTHBEARER" => Err(NO_TOKEN_LOGINS.to_owned()),
+        "OAUTHBEARER" => Err(InvalidValue::new(NO_TOKEN_LOGINS)),
         name => served(name),
     }
 }
 
-fn served(name: &str) -> Result<(), String> {
+fn served(name: &str) -> Result<(), InvalidValue> {
     match name {
-        KERBEROS => Err(NO_KERBEROS.to_owned()),
-        "" => Err(format!("a listener with logins needs some of {}", SERVED.join(", "))),
+        KERBEROS => Err(InvalidValue::new(NO_KERBEROS)),
+        "" => Err(InvalidValue::new(format!("a listener with logins needs some of {}", SERVED.join(", ")))),
         _ if SERVED.contains(&name) => Ok(()),
-        _ => Err(format!("{name} is none of {}", SERVED.join(", "))),
+        _ => Err(InvalidValue::new(format!("{name} is none of {}", SERVED.join(", ")))),
     }
 }
 
 /// Accepts Kafka's class that checks signed tokens, because Ottla always does that.
-fn token_checker(class: &str) -> Result<(), String> {
+fn token_checker(class: &str) -> Result<(), InvalidValue> {
     match class.trim() {
         "" | TOKEN_CHECKER => Ok(()),
-        _ => Err(format!("{NO_POLICIES}. For OAUTHBEARER it does what {TOKEN_CHECKER} does")),
+        _ => Err(InvalidValue::new(format!("{NO_POLICIES}. For OAUTHBEARER it does what {TOKEN_CHECKER} does"))),
     }
 }
 

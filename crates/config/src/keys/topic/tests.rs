@@ -22,7 +22,7 @@ fn wrong_and_unsupported_values_of_topics_are_refused() {
         ("segment.bytes", Some("x"), "Invalid value x for configuration segment.bytes"),
         ("segment.bytes", None, "Null value not supported"),
     ] {
-        let message = defaults.with([(key, value)]).unwrap_err();
+        let message = defaults.with([(key, value)]).unwrap_err().to_string();
         assert!(message.contains(hint), "{key}: {message}");
     }
 }

@@ -43,7 +43,10 @@ pub fn add_stores(sources: &Sources, values: &mut BTreeMap<String, String>) -> R
             true => path,
             // The variable may have the password itself by mistake.
             false => sources.files.value(&path).map_err(|reason| {
-                ConfigError::variable(variable, reason.replace(&path, &format!("the file with this name in {DIR}")))
+                ConfigError::variable(
+                    variable,
+                    reason.to_string().replace(&path, &format!("the file with this name in {DIR}")),
+                )
             })?,
         };
         values.insert(key.to_owned(), value.trim().to_owned());

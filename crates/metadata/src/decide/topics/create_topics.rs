@@ -41,7 +41,7 @@ pub struct TopicDefaults {
 }
 
 /// A function that checks the configs of a new topic, with their values by key. Returns the reason if they are invalid.
-pub type ConfigCheck = fn(&BTreeMap<&str, &str>) -> Result<(), String>;
+pub type ConfigCheck = fn(&BTreeMap<&str, &str>) -> Result<(), Refusal>;
 
 /// A topic to create, with its partitions, replicas and configs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -267,7 +267,7 @@ fn check_configs(topic: &NewTopic, check: ConfigCheck) -> Result<(), Refusal> {
         None => Err(Refusal::InvalidConfig(format!("Null value not supported for topic configs: {key}"))),
     };
     let configs = configs(topic).into_iter().map(value).collect::<Result<_, _>>()?;
-    check(&configs).map_err(Refusal::InvalidConfig)
+    check(&configs)
 }
 
 fn check_counts_open(topic: &NewTopic) -> Result<(), Refusal> {
