@@ -211,17 +211,21 @@ impl Controller {
         let mut effects = Effects::default();
         self.succession.advance(&mut self.quorum, &self.suspicions, now.monotonic);
         loop {
+            // First, so that all steps below see the result of the previous decision.
             self.commit(&mut effects)?;
             self.extend_log(now);
             self.watch_brokers(now);
             self.follow_leadership(&mut effects, now);
+            // Before any broker is fenced: its heartbeat may be waiting in the queue.
             self.take_signs_of_life(&mut effects, now);
             if self.quorum.is_leader() && self.members.advance(&mut self.quorum, &mut effects.answers) {
                 continue;
             }
+            // The next decision must be made from the result of this one.
             if self.in_flight.is_some() || !self.quorum.is_leader() {
                 break;
             }
+            // Urgent decisions don't count against the limit, so a flood of clients can't delay a failover.
             if self.decide_urgent(&mut effects, now) {
                 continue;
             }
@@ -232,6 +236,7 @@ impl Controller {
             (effects.has_more, decisions_max) = (false, decisions_max - 1);
             self.decide_next(&mut effects, now);
         }
+        // After the loop, which has brought the readable log up to the image.
         self.renew_checkpoint(now);
         if self.quorum.is_compaction_due() {
             self.compact(now)?;
@@ -250,6 +255,7 @@ impl Controller {
         let progress = self.quorum.ready()?;
         effects.messages.extend(progress.messages);
         let Some(in_flight) = &self.in_flight else { return Ok(()) };
+        // The end includes the epoch, so another leader's batch at the same offset doesn't match.
         let is_committed =
             progress.committed.iter().any(|committed| committed.applied && committed.end == in_flight.end);
         // In another epoch another leader may have filled its place in the log.
@@ -259,6 +265,7 @@ impl Controller {
         }
         let asked = self.in_flight.take().and_then(|in_flight| in_flight.asked);
         if let Some(Asked { ticket, outcome }) = asked {
+            // A lost proposal may still be committed by the next leader. The client must ask that one.
             let answer = if is_committed { Ok(self.answer(outcome)) } else { Err(Refused::NotController) };
             effects.answers.push((ticket, answer));
         }
@@ -268,6 +275,7 @@ impl Controller {
     fn answer(&mut self, outcome: Outcome) -> Answer {
         match outcome {
             Outcome::Reply(reply) => Answer::Change(reply),
+            // Computed only now, so that the broker never hears of a state that isn't committed.
             Outcome::Heartbeat(heartbeat) => Answer::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat)),
         }
     }
@@ -276,7 +284,9 @@ impl Controller {
     fn follow_leadership(&mut self, effects: &mut Effects, now: Now) {
         let epoch = self.quorum.epoch();
         match self.quorum.is_leader() {
+            // The epoch is compared, because this node may have lost and won the leadership between two calls.
             true if self.active_since != Some(epoch) => {
+                // A former leader that still answers probes gets a fresh session like any other broker.
                 let former = match planted::is(Bug::FormerLeaderStaysSilent) {
                     true => self.former,
                     false => self.former.take().filter(|(node, _)| !self.suspicions.runs(*node)),
@@ -289,6 +299,7 @@ impl Controller {
             false => {
                 self.active_since = None;
                 if let Some((leader, ticks)) = self.quorum.followed_leader() {
+                    // If this controller takes over, the session of the leader's broker counts from its last message.
                     let silence = TICK * u32::try_from(ticks).unwrap_or(u32::MAX);
                     self.former = Some((leader, now.monotonic.saturating_sub(silence)));
                 }
@@ -301,6 +312,7 @@ impl Controller {
 
     /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to decide.
     fn decide_urgent(&mut self, effects: &mut Effects, now: Now) -> bool {
+        // Failed brokers go first, so that no later decision elects one of them.
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
             tracing::warn!(broker = id.0, "the broker sent no heartbeat within its session and is fenced");
             // After a failure, the next tick tries again.
@@ -352,6 +364,7 @@ impl Controller {
     /// Writes the members of the quorum to the log if it names others. Brokers of Apache Kafka find the active controller by them.
     fn name_voters(&mut self, now: Now) -> Option<LogEnd> {
         let voters = self.named_voters();
+        // A readable log that is behind may lack the record which was proposed last.
         let is_current = self.log.end() != self.quorum.image().end() || self.log.names(&voters);
         if is_current {
             return None;
@@ -394,10 +407,12 @@ impl Controller {
         let heartbeat = match request {
             Request::Change(mut intent) => {
                 if let Intent::RegisterBroker(registration) = &mut intent {
+                    // Sessions aren't in the image, and a decision reads nothing but the image and the intent.
                     registration.previous_is_gone |= self.is_gone(registration, now);
                 }
                 if let Intent::AlterPartitions(alterations) = &mut intent {
                     let image = self.quorum.image();
+                    // A leader would otherwise add a suspect to the in-sync replicas again at once.
                     alterations.bar(&image, &self.suspicions.suspects(&image));
                 }
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
@@ -410,6 +425,7 @@ impl Controller {
         };
         let image = self.quorum.image();
         let (id, epoch) = (heartbeat.broker, heartbeat.epoch);
+        // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
         check_epoch(&image, id, epoch)?;
         let intent = match self.sessions.beat(&image, &heartbeat, now.monotonic) {
             Transition::None => return Ok((Outcome::Heartbeat(heartbeat), None)),
@@ -437,6 +453,7 @@ impl Controller {
         if decision.records.is_empty() {
             return Ok((decision.reply, None));
         }
+        // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(&image, &decision.records).collect();
         let proposed = self.quorum.propose(decision.records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => Refused::StorageFull,
@@ -458,6 +475,7 @@ impl Controller {
     /// call tries again.
     fn extend_log(&mut self, now: Now) {
         let (end, image) = (self.log.end(), self.quorum.image());
+        // After a restart the log can be ahead of the image, until the leader has said how much is committed.
         if (end == image.end() && self.log.has_checkpoint()) || end.offset > image.end().offset {
             return;
         }
@@ -492,6 +510,7 @@ impl Controller {
     /// checkpoint of its own.
     fn compact(&mut self, now: Now) -> Result<(), ControllerError> {
         let image = self.quorum.image();
+        // The journal is the only other copy of these batches, so the log is durable before the journal drops them.
         let stored = self.log.flush().and_then(|()| match self.log.end() == image.end() {
             true => self.log.begin_at(image.end(), &self.checkpoint(&image, now)),
             false => Err(std::io::Error::other("the readable metadata log is behind")),

@@ -97,12 +97,14 @@ impl MetadataLog {
         if needs_segment {
             self.begin_segment(end.offset)?;
         }
+        // The write happens without the lock, so that readers don't wait for the disk.
         let (file, position) = {
             let retained = self.lock();
             let last = retained.segments.last().expect("a segment was begun");
             (Arc::clone(&last.file), last.len)
         };
         file.write_all_at(bytes, position)?;
+        // Readers find the batch only after all its bytes are written.
         self.lock().push(&batch);
         Ok(())
     }
@@ -122,6 +124,7 @@ impl MetadataLog {
     /// read the checkpoint can follow.
     pub fn begin_at(&mut self, end: LogEnd, checkpoint: &[u8]) -> io::Result<()> {
         let path = file_names::checkpoint_path(&self.dir, end);
+        // The checkpoint is durable before any file that it replaces is removed.
         self.disk.write_atomic(&path, checkpoint)?;
         let file = Arc::new(self.disk.open(&path, Open::Read)?);
         let continues = self.end() == end;
@@ -132,6 +135,7 @@ impl MetadataLog {
         let mut retained = self.lock();
         retained.note_voters(end.offset, voters.unwrap_or_default());
         let removed = retained.begin_at(Checkpoint { end, file, len: checkpoint.len() as u64 }, continues);
+        // Files are removed without the lock. Readers that have one open go on reading it.
         drop(retained);
         for path in removed.iter().map(|name| self.dir.join(name)) {
             // The next start finds the file again and removes it with the next checkpoint.
@@ -146,6 +150,7 @@ impl MetadataLog {
     pub fn flush(&mut self) -> io::Result<()> {
         let files: Vec<_> = self.lock().segments.iter().map(|segment| Arc::clone(&segment.file)).collect();
         files.iter().try_for_each(|file| file.sync_data())?;
+        // The sync of a file doesn't make its name durable.
         if self.has_new_names {
             self.disk.sync_dir(&self.dir)?;
             if let Some(parent) = self.dir.parent() {
@@ -162,6 +167,7 @@ impl MetadataLog {
 
     fn begin_segment(&mut self, base: Offset) -> io::Result<()> {
         let file = self.disk.open(&file_names::segment_path(&self.dir, base), Open::Create)?;
+        // A file of this name may be left from before a crash, after the end that the start has accepted.
         file.set_len(0)?;
         self.has_new_names = true;
         self.lock().segments.push(Segment::empty(base, Arc::new(file)));

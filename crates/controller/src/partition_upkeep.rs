@@ -98,8 +98,10 @@ impl Upkeep {
         let is_new = self.seen != Some(image.end());
         if is_new {
             self.seen = Some(image.end());
+            // First, because these partitions are unavailable. A change of a config may have allowed an election.
             self.due.push_back(balance(Imbalance::NoLeader));
             let raised = self.options.raised.iter().filter(|_| self.options.chooses_min_in_sync);
+            // Before the replicas are added: afterwards nothing shows that the topic has just grown.
             self.due
                 .extend(raised.filter_map(|(topic, factor)| min_insync_replicas::before_raise(image, topic, *factor)));
             let raise = |(topic, factor): &(Arc<str>, usize)| {
@@ -114,6 +116,7 @@ impl Upkeep {
         if let Some(interval) = self.options.balance_interval.filter(|_| now >= self.next_balance) {
             self.next_balance = now + interval;
             self.owed.clear();
+            // Only steady brokers get leaderships, so that one which fails again and again doesn't take its partitions down each time.
             self.prefer(image, &self.returns.steady(now).collect());
         } else if self.options.returns_leaders {
             let is_self_healing = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_self_healing());
@@ -136,6 +139,7 @@ impl Upkeep {
                 let is_lacking = |id: &&BrokerId| brokers.contains(id) && partition.leader != Some(**id);
                 let Some(preferred) = partition.replicas.first().filter(is_lacking) else { continue };
                 lacking.insert(*preferred);
+                // A preferred replica that isn't in sync yet stays lacking, and a later look elects it.
                 if partition.leader.is_some() && partition.isr.contains(preferred) {
                     elections.push(Election { topic: Arc::clone(&topic.name), index });
                 }

@@ -57,6 +57,7 @@ impl MemberChanges {
     /// Answers the change that is committed, and proposes the next one. Returns `true` if the quorum must make a turn.
     /// Only the leader may call this.
     pub fn advance(&mut self, quorum: &mut Quorum, answers: &mut Answers) -> bool {
+        // Raft allows one change of the members at a time.
         if quorum.is_changing_members() {
             return false;
         }
@@ -65,10 +66,12 @@ impl MemberChanges {
             let dropped = || Refused::NotCommitted("the quorum dropped the change".to_owned());
             answers.push((ticket, is_done(&change, &status).then_some(Answer::Members).ok_or_else(dropped)));
         }
+        // Addresses go first. Until they are committed, a restart would forget them.
         if let Some(update) = moved(&status, quorum) {
             return propose(quorum, &Step::One(update)).is_ok();
         }
         while let Some((ticket, change)) = self.waiting.pop_front() {
+            // A repeated request succeeds without another entry.
             if is_done(&change, &status) {
                 answers.push((ticket, Ok(Answer::Members)));
                 continue;
@@ -89,12 +92,14 @@ impl MemberChanges {
             return Ok(propose(quorum, &Step::One(old)).is_ok());
         }
         let step = Step::One(asked.1.clone());
+        // A majority of the new voters must answer now, or the quorum would stop and couldn't take the change back.
         if changes_voters(&asked.1, status) {
             let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
             match self.call_roll(quorum, &step, objection.is_none()) {
                 RollCall::Passed => {}
                 RollCall::Failed => return Err(Refused::NotCommitted(objection.unwrap_or_default())),
                 pending => {
+                    // The request keeps its place, so that changes are made in the order in which they came.
                     self.waiting.push_front(asked);
                     return Ok(matches!(pending, RollCall::Begun));
                 }
@@ -113,12 +118,14 @@ impl MemberChanges {
             self.calling = None;
             return false;
         };
+        // The same step must follow from the answers to the roll call alone. "Not silent" can be two seconds old.
         let is_confirmed = self.choose(quorum, status, |id| quorum.has_answered(id)).as_ref() == Some(&step);
         match self.call_roll(quorum, &step, is_confirmed) {
             RollCall::Begun => true,
             RollCall::Waiting | RollCall::Failed => false,
             RollCall::Passed => {
                 if let Step::One(Change::Remove(old)) = step {
+                    // The quorum is to get back to its size, even if that is more than three.
                     self.heir = Some((old.node, status.voters.len()));
                 }
                 propose(quorum, &step).is_ok()
@@ -136,6 +143,7 @@ impl MemberChanges {
     /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
     /// latest one.
     fn call_roll(&mut self, quorum: &mut Quorum, step: &Step, is_confirmed: bool) -> RollCall {
+        // Answers count only for the step for which they were asked.
         if self.calling.as_ref() != Some(step) {
             self.calling = Some(step.clone());
             quorum.call_roll();
@@ -160,6 +168,7 @@ impl MemberChanges {
             let (node, versions) = (member.node, member.kraft_versions);
             let broker = image.broker(node).filter(|_| !image.is_only_controller(node));
             let is_current = log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX);
+            // A vote for a node that is about to stop would weaken the quorum at once.
             let is_stopping = broker.is_some_and(|broker| broker.in_controlled_shutdown);
             Candidate {
                 member: member.clone(),
@@ -249,6 +258,7 @@ fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
     members.find_map(|member| {
         let id = MemberId::from(member);
         let known = find(&status.voters, id).or_else(|| find(&status.learners, id))?;
+        // An address is committed only after the member has answered from it.
         (known.endpoints != member.endpoints && quorum.has_answered(id))
             .then(|| Change::Update(Voter { endpoints: member.endpoints.clone(), ..known.clone() }))
     })

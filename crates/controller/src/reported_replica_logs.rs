@@ -26,6 +26,7 @@ impl ReportedLogs {
                     logs.into_iter().filter(|log| is_awaited(image, key, log)).for_each(|log| self.put(key, log));
                     recovery.logs.extend(self.logs.get(&key).map(|known| (key, known.clone())));
                 }
+                // A fenced broker that sends heartbeats is opening its logs, and its replica is worth waiting for.
                 let fenced = image.brokers().filter(|broker| broker.fenced).map(|broker| broker.id);
                 recovery.starting = fenced.filter(|id| is_alive(*id)).collect();
             }
@@ -57,6 +58,7 @@ impl ReportedLogs {
 /// Returns whether `log` is that of a present replica of a partition that has no leader.
 fn is_awaited(image: &Image, (topic, index): (TopicId, PartitionIndex), log: &ReplicaLog) -> bool {
     let partition = image.topic_by_id(topic).and_then(|topic| topic.partition(index));
+    // A log may have changed if its broker has restarted, or if the partition has had a leader since the report.
     image.broker(log.broker).is_some_and(|broker| broker.epoch == log.broker_epoch)
         && partition.is_some_and(|partition| {
             partition.leader.is_none()

@@ -42,6 +42,7 @@ impl Shard {
         version: i16,
         request: &JoinGroupRequest<'_>,
     ) {
+        // A consumer group with members takes the client in. An empty one is replaced by a classic group (KIP-848).
         if let Some(Group::Consumer(group)) = self.groups.get(request.group_id)
             && !group.is_empty()
             && self.check_join(request).is_ok()
@@ -54,6 +55,7 @@ impl Shard {
         };
         let Some(mut context) = self.classic_context(step, request.group_id) else { return };
         context.join(JoinAttempt { ticket, client, version, request });
+        // The new group gets a record at once, so that a replay finds it before its first generation.
         if is_new {
             let beginning = first_record(context.name, context.step.now.wall.0);
             step.write(beginning);
@@ -78,6 +80,7 @@ impl Shard {
         if let Some(Group::Classic(_)) = self.groups.get(request.group_id) {
             return Ok(false);
         }
+        // The id is from a group that no longer exists. The error makes the client join again without one.
         if !request.member_id.is_empty() {
             return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
@@ -86,6 +89,7 @@ impl Shard {
         }
         let name: Arc<str> = request.group_id.into();
         if let Some(Group::Consumer(group)) = self.groups.get(&name) {
+            // The tombstones precede the new group's record, so that a replay never has two groups of one name.
             for tombstone in group.tombstones(&name) {
                 self.replay(&tombstone);
                 step.write(tombstone);
@@ -177,6 +181,7 @@ impl Shard {
     /// stop, and members with a parked request receive REBALANCE_IN_PROGRESS. Returns `None` if `group` is not a classic group.
     pub(crate) fn take_classic_group(&mut self, step: &mut Step<'_>, group: &str) -> Option<ClassicGroup> {
         let mut context = self.classic_context(step, group)?;
+        // Before the group is gone: each parked request needs its response.
         context.disband();
         let name = Arc::clone(context.name);
         step.write(Record::GroupMetadata { group: Arc::clone(&name), value: None });
@@ -212,6 +217,7 @@ impl Shard {
                 self.groups.insert(Arc::clone(group), replayed);
             }
             None => {
+                // The tombstone of a classic group must not remove a consumer group of the same name.
                 if let Some(Group::Classic(_)) = self.groups.get(group) {
                     self.groups.remove(group);
                 }

@@ -81,6 +81,7 @@ impl Shard {
         for group in self.groups.values_mut() {
             if let Group::Consumer(group) = group {
                 group.volatile.metadata_stale |= names.iter().any(|name| group.is_subscribed_to(name));
+                // Any new name may match an expression, so the subscriptions can't tell.
                 group.volatile.regexes_stale |= !group.regex_subscribers.is_empty();
             }
         }
@@ -89,6 +90,7 @@ impl Shard {
     pub(crate) fn replay_consumer(&mut self, record: &Record) {
         let Some(id) = replay::group_of(record) else { return };
         if let Record::ConsumerGroupMetadata { value: None, .. } = record {
+            // The tombstone of a consumer group must not remove a classic group of the same name.
             if let Some(Group::Consumer(_)) = self.groups.get(id) {
                 self.groups.remove(id);
             }

@@ -166,6 +166,7 @@ struct GroupHistory {
 impl GroupHistory {
     fn push(&mut self, entry: HistoryEntry) {
         if self.entries.len() >= ENTRIES_MAX {
+            // The joins of one large rebalance must not push out the causes of earlier ones.
             let oldest_detail = || self.entries.iter().position(|entry| entry.event.is_detail());
             let goes = if self.details >= DETAILS_KEPT { oldest_detail() } else { None };
             let gone = self.entries.remove(goes.unwrap_or(0));

@@ -39,6 +39,7 @@ pub(crate) enum Group {
 /// Returns the number of the partition of `__consumer_offsets` that stores a group, by the hash that Java computes of the group's
 /// name. `shards` is the number of partitions.
 pub fn shard_of(group: &str, shards: i32) -> i32 {
+    // Java's `String.hashCode`: brokers of Apache Kafka in the same cluster must find the same partition.
     let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     // The smallest integer has no absolute value. Kafka uses 0.
     hash.checked_abs().unwrap_or(0) % shards

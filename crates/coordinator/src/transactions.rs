@@ -157,9 +157,11 @@ impl PartitionState for Transactions {
             match state {
                 TransactionState::Ongoing => {
                     let left = started_at.saturating_add(i64::from(timeout_ms)).saturating_sub(step.now.wall.0);
+                    // The start is by the clock of another coordinator, which must not prolong the timeout.
                     let left = Duration::from_millis(left.clamp(0, i64::from(timeout_ms)).unsigned_abs());
                     self.timers.set(TransactionTimer::Timeout(Arc::clone(id)), step.now.monotonic + left);
                 }
+                // The decision stands, and the log doesn't say which partitions have their marker. All get one again (KIP-98).
                 TransactionState::PrepareCommit | TransactionState::PrepareAbort => self.decided.push(Arc::clone(id)),
                 _ => {}
             }

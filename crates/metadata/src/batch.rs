@@ -73,6 +73,7 @@ impl Batch {
 
     fn read(batch: &record::Batch<'_>) -> Result<Batch, DecodeError> {
         let header = batch.header();
+        // First, so that damage is never reported as a record of a newer version.
         if !batch.crc_ok() {
             return Err(DecodeError::Checksum(header.base_offset));
         }
@@ -83,6 +84,7 @@ impl Batch {
         let mut next = header.base_offset;
         for record in batch.records(&Limits::default(), &mut Vec::new())? {
             let record = record?;
+            // The end of a batch is computed from its number of records, so there must be no gaps.
             if record.offset != next {
                 return Err(DecodeError::Offsets(header.base_offset));
             }
@@ -131,6 +133,7 @@ impl Iterator for Batches<'_> {
             Ok(batch) => Batch::read(&batch),
             Err(error) => Err(error.into()),
         };
+        // Later batches must not be applied without this one.
         if next.is_err() {
             self.0 = record::batches(&[]);
         }
@@ -176,6 +179,7 @@ impl Encoder {
         let mut bytes = self.builder.build();
         let header = bytes.first_chunk::<HEADER_LEN>().expect("a batch has a header");
         let stamp = record::stamp(&BatchHeader::decode(header), base_offset, epoch);
+        // The base offset and the epoch lie before the part that the checksum covers.
         bytes[..STAMP_LEN].copy_from_slice(&stamp);
         bytes
     }

@@ -85,6 +85,7 @@ pub fn decode(cluster_id: Uuid, end: LogEnd, bytes: &[u8]) -> Result<Checkpoint,
     let (mut has_header, mut has_footer) = (false, false);
     for batch in batches.by_ref() {
         for record in batch?.records {
+            // The header is the first record and only that, and nothing follows the footer.
             if has_footer || has_header == matches!(record, Record::SnapshotHeader(_)) {
                 return Err(CheckpointError::Misplaced);
             }
@@ -98,6 +99,7 @@ pub fn decode(cluster_id: Uuid, end: LogEnd, bytes: &[u8]) -> Result<Checkpoint,
             }
         }
     }
+    // A file that is cut between two batches has valid checksums. Only the footer shows that it is whole (KIP-630).
     if has_footer && batches.rest().is_empty() { Ok(checkpoint) } else { Err(CheckpointError::Incomplete) }
 }
 

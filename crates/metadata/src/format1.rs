@@ -59,6 +59,7 @@ impl Image {
         if r.u64()? != self.applied {
             return Ok(None);
         }
+        // A batch takes effect as a whole, so an error must leave this image unchanged.
         let mut next = Image { image: self.image.clone(), applied: index };
         let deleted = next.apply_list(&mut r)?;
         r.finish()?;

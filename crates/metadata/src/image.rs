@@ -227,6 +227,7 @@ impl Image {
         if batch.base_offset != self.end.offset {
             return Ok(None);
         }
+        // A batch takes effect as a whole. The clone shares all parts that the batch doesn't change.
         let mut next = self.clone();
         batch.records.iter().try_for_each(|record| next.apply(record))?;
         next.end = batch.end();
@@ -312,6 +313,7 @@ impl Image {
     fn set_feature(&mut self, r: &FeatureLevelRecord) {
         let features = Arc::make_mut(&mut self.features);
         match r.feature_level {
+            // Level 0 and a missing feature are the same (KIP-584).
             0 => features.remove(&r.name),
             level => features.insert(Arc::clone(&r.name), level),
         };

@@ -221,6 +221,7 @@ impl Life {
     /// controller responds.
     pub fn stop(&mut self, now: Duration) {
         match self.stage {
+            // A broker that isn't registered has no leaderships to hand over.
             Stage::Registering { .. } => self.stage = Stage::Ended(End::Stopped { is_permitted: false }),
             Stage::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
             Stage::Ended(_) => {}
@@ -255,7 +256,9 @@ impl Life {
         }
         let heartbeat = self.heartbeat();
         let due = match self.sent_at {
+            // One request is in flight. The next one leaves only when that counts as lost.
             Some(sent_at) => sent_at + self.patience(),
+            // News doesn't wait for the heartbeat interval, but it does wait for the back-off after a failure.
             None if self.failures == 0 && self.is_news(&heartbeat) => now,
             None => self.next_at,
         };
@@ -294,6 +297,7 @@ impl Life {
                 self.sent_at = None;
                 match error_code {
                     NONE => self.accepted(is_fenced, should_shut_down, now),
+                    // Another heartbeat with this epoch would be refused too.
                     STALE_BROKER_EPOCH | BROKER_ID_NOT_REGISTERED => self.forgotten(now),
                     _ => self.failed(now),
                 }
@@ -309,6 +313,7 @@ impl Life {
 
     fn registered(&mut self, epoch: i64, now: Duration) {
         self.epoch = epoch;
+        // Each registration begins fenced (KIP-631).
         self.stage = Stage::Registered { is_fenced: true };
         (self.accepted, self.accepted_at, self.failures) = (None, now, 0);
     }
@@ -316,6 +321,7 @@ impl Life {
     fn accepted(&mut self, is_fenced: bool, should_shut_down: bool, now: Duration) {
         let sent = self.sent.take();
         let waits = sent.as_ref().is_some_and(|sent| sent.want_shut_down || (is_fenced && !sent.want_fence));
+        // The permission counts only if this process has asked for it.
         if should_shut_down && self.stopping_since.is_some() {
             self.stage = Stage::Ended(End::Stopped { is_permitted: true });
             return;
@@ -337,6 +343,7 @@ impl Life {
     fn failed(&mut self, now: Duration) {
         let pause = FIRST_PAUSE.saturating_mul(1 << self.failures.min(8));
         self.failures = self.failures.saturating_add(1);
+        // The cap leaves room for several attempts before the session ends.
         self.next_at = now + pause.min(self.timing.heartbeat_interval / 4);
     }
 
@@ -369,7 +376,9 @@ impl Life {
     fn heartbeat(&self) -> Heartbeat {
         Heartbeat {
             epoch: self.epoch,
+            // Kafka wants the offset of the last record, not the end of the log.
             metadata_offset: Offset(self.applied.0.0 - 1),
+            // With older metadata than its registration, the broker doesn't know which partitions it has.
             want_fence: !(self.logs_open && self.registration_applied()),
             want_shut_down: self.stopping_since.is_some(),
             offline_log_dirs: self.offline_log_dirs.clone(),

@@ -38,6 +38,7 @@ impl Download {
     /// Appends the next part. Returns whether the checkpoint is complete.
     pub(crate) fn append(&mut self, part: &SnapshotAnswer<'_>) -> Result<bool, Setback> {
         let end = self.position() + part.bytes.len() as u64;
+        // An empty part would be requested again for ever. The declared size is only a limit, and allocates nothing.
         if (part.id, part.position) != (self.id, self.position())
             || part.bytes.is_empty()
             || end > part.size.min(MAX_BYTES)

@@ -97,11 +97,13 @@ impl Lookup {
                 self.redirect(leader.address.clone(), now);
                 Ok(false)
             }
+            // A deposed controller may still answer without an error. Its records must not be taken (KIP-595).
             NONE | FENCED_LEADER_EPOCH | NOT_LEADER_OR_FOLLOWER | UNKNOWN_LEADER_EPOCH if leader.epoch < self.epoch => {
                 Err(Setback::Behind { known: self.epoch, got: leader.epoch })
             }
             NONE => {
                 self.active = Some(leader.id);
+                // Pinned, because a new list of voters would shift the turn to another address.
                 self.named = Some(self.address().clone());
                 (self.failures, self.not_before) = (0, Duration::ZERO);
                 Ok(true)

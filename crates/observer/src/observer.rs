@@ -110,6 +110,7 @@ impl Observer {
             }
         };
         let image = self.publish();
+        // Deletions are reported together with the first image that lacks the topics.
         let removed_topics = if image.is_some() { std::mem::take(&mut self.removed_topics) } else { Vec::new() };
         Ok(Progress { image, removed_topics, setback })
     }
@@ -118,6 +119,7 @@ impl Observer {
         if !self.lookup.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
+        // The controller has answered from its log, which makes an unfinished download obsolete.
         self.download = None;
         if let Some(diverging) = answer.diverging_epoch {
             return self.truncate(diverging);
@@ -126,19 +128,24 @@ impl Observer {
             return self.begin_download(id);
         }
         let stored = self.tail.append(answer.records, answer.leader.epoch);
+        // A new controller can report a lower high watermark at first, but what was committed stays so.
         self.high_watermark = self.high_watermark.max(answer.high_watermark);
+        // Also after a bad batch: the ones before it are valid.
         self.apply()?;
         Ok(stored?)
     }
 
     fn truncate(&mut self, diverging: LogEnd) -> Result<(), Failure> {
         let (before, applied) = (self.tail.end(), self.tail.start().offset);
+        // Applied records were committed. A controller without them has lost data, and an image can't go back.
         self.tail.truncate(diverging).map_err(|to| Fatal::Truncated { to, applied })?;
+        // The same request would get the same response, so the observer must pause.
         if self.tail.end() == before { Err(Setback::NoProgress(before.offset).into()) } else { Ok(()) }
     }
 
     /// Applies the stored batches below the high watermark, all at once, because each new image costs a copy of its changed parts.
     fn apply(&mut self) -> Result<(), Fatal> {
+        // Only committed batches are decoded. Those above the high watermark may still be truncated.
         while let Some(bytes) = self.tail.take(self.high_watermark) {
             self.staged.push(Batch::decode(&bytes)?)?;
         }
@@ -160,6 +167,7 @@ impl Observer {
         if id.offset <= Offset(0) || id == applied {
             return Err(Setback::NoProgress(applied.offset).into());
         }
+        // An older checkpoint would take the image back in time.
         if id.offset <= applied.offset {
             return Err(Fatal::Truncated { to: id.offset, applied: applied.offset }.into());
         }
@@ -189,12 +197,14 @@ impl Observer {
         let id = download.id();
         let checkpoint = match checkpoint::decode(self.image.cluster_id(), id, download.bytes()) {
             Ok(checkpoint) => checkpoint,
+            // Another download can cure damage, but not an unknown or contradictory record.
             Err(CheckpointError::Decode(error)) if !is_damage(&error) => return Err(error.into()),
             Err(CheckpointError::Apply(error)) => return Err(error.into()),
             Err(_) => return Err(Setback::WrongPart(id).into()),
         };
         self.lookup.learn(&checkpoint.voters);
         self.image = Arc::new(checkpoint.image);
+        // The checkpoint replaces everything before it, an open transaction too.
         (self.tail, self.staged) = (Tail::new(id), Staged::default());
         // The next response comes at once and tells how much is missing after the checkpoint.
         self.high_watermark = UNKNOWN;
@@ -203,6 +213,7 @@ impl Observer {
 
     /// Returns the image if it is new and has everything below the high watermark.
     fn publish(&mut self) -> Option<Arc<Image>> {
+        // An image from the middle of a replay could show a topic that was deleted long ago.
         if self.returned == self.image.end()
             || self.tail.start().offset < self.high_watermark
             || self.high_watermark == UNKNOWN

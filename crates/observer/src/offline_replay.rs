@@ -47,6 +47,7 @@ pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> R
         Some(batch) => image.after(&batch).map_err(Fatal::from)?.expect("the batch begins at the end of the image"),
         None => image,
     };
+    // The records of an open transaction are still in the buffer.
     if image.end().offset < end.offset { Err(ReplayError::Unfinished) } else { Ok(image) }
 }
 

@@ -43,6 +43,7 @@ impl Staged {
             }
             self.records.push(record);
         }
+        // Only whole batches take effect, and none while a transaction is open.
         if self.begun.is_none() {
             (self.complete, self.complete_end, self.timestamp_ms) = (self.records.len(), end, timestamp_ms);
         }

@@ -47,6 +47,7 @@ impl Tail {
         for batch in record::batches(records) {
             let batch = batch.map_err(|error| Setback::Damaged(DecodeError::Batch(error)))?;
             let (header, end) = (batch.header(), self.end());
+            // A response may begin with batches that are here already.
             if header.next_offset() <= end.offset {
                 continue;
             }
@@ -54,6 +55,7 @@ impl Tail {
                 break;
             }
             let epoch = header.partition_leader_epoch;
+            // Epochs never fall along the log, and no record is newer than the controller that sends it.
             if header.base_offset != end.offset || epoch < end.epoch || epoch > leader_epoch {
                 return Err(Setback::Misplaced { expected: end.offset, got: header.base_offset });
             }
@@ -71,6 +73,7 @@ impl Tail {
     /// Returns the offset to truncate to as an error if that is below [`Tail::start`].
     pub(crate) fn truncate(&mut self, diverging: LogEnd) -> Result<(), Offset> {
         let common = self.batches.iter().rev().map(|batch| batch.end).find(|end| end.epoch <= diverging.epoch);
+        // The logs agree at most up to the earlier of the two ends of that epoch (KIP-101).
         let to = common.unwrap_or(self.start).offset.min(diverging.offset);
         if to < self.start.offset || (common.is_none() && self.start.epoch > diverging.epoch) {
             return Err(diverging.offset);

@@ -67,6 +67,7 @@ impl Message {
         let sender = member::member(&mut r)?;
         let receiver = member::member(&mut r)?;
         let inner = eraftpb::Message {
+            // The numbers are derived, not sent, so they can't contradict the identities that admission checks.
             from: MemberId::from(&sender).number(),
             to: MemberId::from(&receiver).number(),
             msg_type: message_type(r.u8()?)?,

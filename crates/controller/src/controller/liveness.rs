@@ -34,6 +34,7 @@ impl Controller {
             self.sessions.discount(late, now.monotonic);
             self.former = self.former.map(|(node, heard_at)| (node, (heard_at + late).min(now.monotonic)));
         }
+        // Missed ticks aren't made up for: a burst of them would end the election timeout at once.
         self.next_tick = now.monotonic + TICK;
         self.tick();
         true
@@ -48,6 +49,7 @@ impl Controller {
         {
             *heard_at = now.monotonic;
         }
+        // Before the step: a follower ignores candidates for as long as it trusts its leader.
         if self.quorum.shows_resignation(&message) {
             self.quorum.forget_leader();
         }
@@ -62,6 +64,7 @@ impl Controller {
     /// Takes the result of a probe of `node`. [`Controller::work`] must follow, unless the node has answered.
     pub fn probed(&mut self, node: BrokerId, probe: Probe, now: Now) {
         self.suspicions.probed(node, probe, &self.quorum.image(), now.monotonic);
+        // A refusal counts only from a node that has answered before.
         if probe == Probe::Refused && self.suspicions.refuses(node) {
             self.succession.refused(node, &mut self.quorum, &self.suspicions, now.monotonic);
         }
@@ -89,8 +92,10 @@ impl Controller {
         let image = self.quorum.image();
         match request {
             Request::Heartbeat(heartbeat) => {
+                // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
                 self.suspicions.heard(heartbeat.broker, now.monotonic);
+                // The session is renewed even if the heartbeat must wait for a decision.
                 let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == Transition::None;
                 Ok(is_routine.then(|| Answer::Heartbeat(self.sessions.reply(&image, heartbeat))))
             }
@@ -108,6 +113,7 @@ impl Controller {
     pub(super) fn replace_suspects(&mut self, now: Now) -> Option<LogEnd> {
         let image = self.quorum.image();
         let present = (self.suspicions.suspects(&image), image.end());
+        // The decision visits all partitions, so it runs only if the suspects or the metadata have changed.
         let is_new = self.replaced != present;
         self.replaced = present;
         if !is_new || self.replaced.0.is_empty() {
@@ -117,6 +123,7 @@ impl Controller {
         // After a failure, such as a full disk, the end of the session takes care of the partitions.
         let changed = self.change(&Intent::ReplaceSuspects(ReplaceSuspects { suspects }), now);
         let Ok((Reply::ReplaceSuspects(partitions), Some(end))) = changed else { return None };
+        // The change itself is no reason to look again.
         self.replaced.1 = end;
         for &broker in &self.replaced.0 {
             let sign = if self.suspicions.refuses(broker) { "refuses connections" } else { "is silent" };

@@ -93,6 +93,7 @@ impl Sessions {
         self.brokers.clear();
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             let heard_at = former.filter(|(node, _)| *node == broker.id).map_or(now, |(_, heard_at)| heard_at);
+            // The former controller may have taken leaderships from any broker, up to its last decision.
             let session = Session { deposed_at: image.end().offset, ..Session::new(broker.epoch, heard_at) };
             self.brokers.insert(broker.id, session);
         }
@@ -114,12 +115,14 @@ impl Sessions {
     /// commit before it answers with [`Sessions::reply`].
     pub fn beat(&mut self, image: &Image, heartbeat: &Heartbeat, now: Duration) -> Transition {
         let session = self.brokers.entry(heartbeat.broker).or_insert_with(|| Session::new(heartbeat.epoch, now));
+        // A new process has applied nothing of what the former one knew.
         if session.epoch != heartbeat.epoch {
             *session = Session::new(heartbeat.epoch, now);
         }
         (session.last_heartbeat, session.applied) = (now, heartbeat.applied);
         let wants_out = heartbeat.wants_fence || heartbeat.wants_shut_down;
         match state_of(image, heartbeat.broker) {
+            // The epoch is the offset of the registration. A broker that has applied it knows its partitions (KIP-631).
             BrokerState::Fenced if !wants_out && heartbeat.applied.0 >= heartbeat.epoch => Transition::Unfence,
             BrokerState::Serving if heartbeat.wants_shut_down => Transition::BeginShutDown,
             BrokerState::Serving | BrokerState::ShuttingDown if heartbeat.wants_fence => Transition::Fence,
@@ -138,6 +141,7 @@ impl Sessions {
         let is_fenced = state_of(image, heartbeat.broker) == BrokerState::Fenced;
         let is_self_healing = image.broker(heartbeat.broker).is_some_and(|broker| broker.is_self_healing());
         let session = self.brokers.get(&heartbeat.broker).filter(|_| is_self_healing);
+        // A deposed leader must not get its lease back before it knows which partitions it has lost.
         let knows_leaders = session.is_none_or(|session| heartbeat.applied.0 >= session.deposed_at.0 - 1);
         HeartbeatReply {
             is_caught_up: heartbeat.applied.0 >= heartbeat.epoch && knows_leaders,
@@ -154,6 +158,7 @@ impl Sessions {
         }
         let end = image.end().offset;
         let Some(session) = self.brokers.get_mut(&broker) else { return true };
+        // Fixed at the first look, or later records would keep the others behind for ever.
         let moved_at = *session.moved_at.get_or_insert(end);
         let others = self.brokers.iter().filter(|(id, _)| **id != broker && **id != self.own);
         let mut live = others.filter(|(id, _)| state_of(image, **id) == BrokerState::Serving);
@@ -167,6 +172,7 @@ impl Sessions {
         let is_expired = |(id, session): &(&BrokerId, &Session)| {
             **id != self.own
                 && now.saturating_sub(session.last_heartbeat) >= self.timeout
+                // The session of a former process must not fence the one that has registered since.
                 && image.broker(**id).is_some_and(|broker| !broker.fenced && broker.epoch == session.epoch)
         };
         self.brokers.iter().find(is_expired).map(|(id, session)| (*id, session.epoch))

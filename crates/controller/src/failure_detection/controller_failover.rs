@@ -60,6 +60,7 @@ impl Succession {
     pub(crate) fn refused(&mut self, node: BrokerId, quorum: &mut Quorum, suspicions: &Suspicions, now: Duration) {
         let (own, voters) = (quorum.member().node, quorum.voters());
         let mut left: Vec<_> = voters.iter().map(|voter| voter.node).filter(|id| !suspicions.refuses(*id)).collect();
+        // All voters compute the same order, and so take turns without a message.
         left.sort_unstable();
         let Some(rank) = left.iter().position(|id| *id == own) else { return };
         if quorum.leader() == Some(own) && 2 * left.len() <= voters.len() {
@@ -83,7 +84,9 @@ impl Succession {
             self.hurry = None;
             return;
         }
+        // Otherwise this member would ignore the other candidates for a whole election timeout.
         quorum.forget_leader();
+        // A new epoch shows a vote in progress, which another candidacy would spoil.
         if quorum.epoch() != hurry.epoch {
             (hurry.epoch, hurry.campaigns_at) = (quorum.epoch(), now + VOTE + hurry.own_turn);
         }
@@ -107,6 +110,7 @@ fn awaited_run(quorum: &Quorum, suspicions: &Suspicions) -> bool {
         None => {
             let voters = quorum.voters();
             let others = voters.iter().filter(|voter| suspicions.runs(voter.node)).count();
+            // This node doesn't probe itself, and counts as one.
             2 * (others + 1) > voters.len()
         }
     }

@@ -52,6 +52,7 @@ impl Suspicions {
     pub(crate) fn probed(&mut self, node: BrokerId, probe: Probe, image: &Image, now: Duration) {
         let next = match (probe, self.nodes.get(&node)) {
             (Probe::Answered, _) => Contact::Trusted { unanswered: 0 },
+            // A node that has never answered may lie behind a firewall, and stays unknown.
             (Probe::Refused, Some(_)) => Contact::Refusing { since: now },
             (Probe::Unanswered, Some(&Contact::Trusted { unanswered })) => match unanswered.saturating_add(1) {
                 unanswered if self.is_too_long(unanswered, image) => Contact::Silent,
@@ -100,6 +101,7 @@ impl Suspicions {
     pub(crate) fn suspects(&self, image: &Image) -> Vec<BrokerId> {
         let is_suspect = |broker: &Broker, contact: &Contact| match contact {
             Contact::Trusted { .. } => false,
+            // The lease of such a broker lasts its whole session. A second leader before its end could serve beside it.
             Contact::Silent => !broker.supports(WHOLE_SESSION, 1),
             Contact::Refusing { .. } => true,
         };

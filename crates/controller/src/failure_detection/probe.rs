@@ -56,6 +56,7 @@ pub(crate) fn targets(own: BrokerId, voters: &[Voter], image: &Image) -> Vec<Pro
     let brokers = image.brokers().filter(|broker| broker.is_self_healing() && !votes(broker.id));
     let brokers = brokers.map(|broker| (broker.id, ProbedListeners::Broker(broker.endpoints.clone())));
     let target = |(node, listeners)| {
+        // A new epoch makes the owner connect at once, without the pause after earlier failures.
         let broker_epoch = image.broker(node).map_or(-1, |broker| broker.epoch);
         ProbeTarget { node, broker_epoch, listeners }
     };

@@ -53,6 +53,7 @@ fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut Retained) 
     retained.segments.push(Segment::empty(base, Arc::new(file)));
     for batch in batches(&bytes) {
         match batch {
+            // The log isn't synced with each batch. What follows the first invalid one is written again from the journal.
             Ok(batch) if batch.crc_ok() && batch.header().base_offset == retained.end().offset => {
                 retained.push(&batch);
             }
@@ -69,6 +70,7 @@ pub(super) fn set_aside(disk: &Disk, parent: &Path, dir: &Path) -> io::Result<Pa
     let free = (1..).map(name).find(|name| !names.contains(name)).expect("a directory has finitely many names");
     let aside = parent.join(free);
     disk.rename(dir, &aside)?;
+    // Durable before a new log takes the name, so that a power failure can't mix the two.
     disk.sync_dir(parent)?;
     Ok(aside)
 }

@@ -127,6 +127,7 @@ impl Retained {
         let end = checkpoint.end;
         let previous = self.checkpoint.replace(checkpoint).filter(|previous| previous.end != end);
         let keep_from = match &previous {
+            // A node that is a little behind can go on with the segments since the previous checkpoint.
             Some(previous) if continues => previous.end.offset,
             None if continues => self.start(),
             _ => end.offset,
@@ -134,6 +135,7 @@ impl Retained {
         let (kept, gone) = self.segments.drain(..).partition(|segment: &Segment| segment.base >= keep_from);
         self.segments = kept;
         if !continues {
+            // Records are missing before the checkpoint, so the ends of the old epochs are unknown.
             self.epochs.clear();
         }
         if self.epochs.last().is_none_or(|last| last.epoch < end.epoch) {
@@ -164,6 +166,7 @@ impl Retained {
                 FetchStart::Checkpoint(checkpoint.clone())
             }
             (None, _) if offset == Offset(0) => FetchStart::Here,
+            // Records with equal offset and epoch are equal, and so are all before them (KIP-595).
             (_, Some(agreed)) if agreed.epoch == epoch && offset <= agreed.offset => FetchStart::Here,
             (_, Some(agreed)) => FetchStart::Diverging(agreed),
             // The records of that epoch are gone, so nobody can tell whether the logs agree.

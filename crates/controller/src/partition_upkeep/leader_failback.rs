@@ -80,6 +80,7 @@ impl History {
             let earlier = if now >= since + MEMORY { 0 } else { self.failures };
             // A new process answers probes before it has registered, so the old registration seems to fail twice.
             let is_same_failure = self.failed_in.replace(self.epoch) == Some(self.epoch) && now < since + PROBATION;
+            // A controlled shutdown is no failure, so a rolling restart prolongs no probation.
             self.failures = earlier + u32::from(counts && !is_same_failure && !broker.in_controlled_shutdown);
         }
         if serves && self.serves_since.is_none() {

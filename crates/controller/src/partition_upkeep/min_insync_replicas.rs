@@ -16,6 +16,7 @@ pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Op
     let takers = image.brokers().filter(|broker| broker.is_active() && broker.takes_partitions()).count();
     let grows = factor.min(takers) >= SAFE_REPLICAS
         && known.partitions.iter().any(|partition| partition.replicas.len() < SAFE_REPLICAS);
+    // The controller itself stores 1 for all brokers when the second one joins, so that value is nobody's choice.
     let is_open = known.configs.value(MIN_IN_SYNC).is_none()
         && for_all.value(MIN_IN_SYNC) == Some("1")
         && for_all.value(AlterConfigs::AUTO_MIN_IN_SYNC).is_none_or(|flag| flag.trim().eq_ignore_ascii_case("true"));

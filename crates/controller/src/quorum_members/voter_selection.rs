@@ -51,6 +51,7 @@ pub enum Step {
 pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Option<Step> {
     let present = || learners.iter().filter(|learner| learner.is_present);
     let former_self = |new: &Candidate| voters.iter().find(|old| old.member.node == new.member.node);
+    // The old member goes first: two voters can't have one node id, and its directory is gone.
     if let Some(old) = present().filter(|learner| learner.is_current).find_map(former_self) {
         let others = voters.iter().filter(|voter| voter.id() != old.id());
         return has_majority(others).then(|| Step::One(Change::Remove(old.id())));
@@ -64,9 +65,11 @@ pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Optio
     }
     let second = fit[1..].iter().min_by_key(|learner| preference(learner, voters.iter().chain([best])));
     match (voters.len(), second) {
+        // From one voter to three in one step, because two voters must both run.
         (1, Some(second)) if best.can_exchange && second.can_exchange => {
             Some(Step::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() })
         }
+        // Two voters stop if either fails, so only the operator can ask for two.
         (1, None) if !(best.is_named && named == 2) => None,
         _ => has_majority(voters.iter().chain([best])).then(|| Step::One(Change::AddVoter(best.member.clone()))),
     }
@@ -81,9 +84,11 @@ fn preference<'c>(learner: &Candidate, voters: impl Iterator<Item = &'c Candidat
 /// nothing.
 fn exchange(voters: &[Candidate], learner: &Candidate) -> Option<Step> {
     let crowd = |member: &Candidate| in_rack_of(member, voters.iter());
+    // Strictly fewer voters in the rack afterwards, so that two members never swap back and forth.
     let spreads = |voter: &Candidate| crowd(learner).zip(crowd(voter)).is_some_and(|(new, old)| new + 1 < old);
     let movable = voters.iter().filter(|voter| voter.is_movable && !voter.is_named);
     let movable = movable.filter(|voter| learner.is_named || spreads(voter));
+    // An absent voter goes first, then one in the fullest rack.
     let old = movable.max_by_key(|voter| (!voter.is_present, crowd(voter), voter.member.node))?;
     // Votes stay where they are while a voter is away, for example during a rolling restart.
     let are_ready =

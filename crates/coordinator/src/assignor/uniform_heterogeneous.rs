@@ -19,9 +19,11 @@ const EFFORT_MAX: usize = 1_000;
 pub(super) fn assign(spec: &GroupSpec<'_>) -> Vec<u32> {
     let mut balance = Balance::of(spec);
     let mut order: Vec<usize> = (0..spec.partitions.len()).collect();
+    // Topics with few subscribers have the least choice, so they are placed first.
     order.sort_by_key(|topic| balance.subscribers[*topic].len());
     order.iter().for_each(|topic| balance.fill(*topic));
     let mut effort = EFFORT_MAX * (balance.owners.len() + spec.members.len());
+    // A move in one topic can make another one uneven, so the rounds repeat until nothing moves.
     while order.iter().fold(false, |moved, topic| balance.even_out(*topic, &mut effort) | moved) && effort > 0 {}
     balance.owners
 }
@@ -91,6 +93,7 @@ impl Balance {
         let mut most: BinaryHeap<_> = held.iter().map(|(member, _)| load(member)).collect();
         let mut moved = false;
         while let (Some(Reverse((low, to))), Some((high, from))) = (least.peek().copied(), most.peek().copied()) {
+            // A heap can't change an entry, so an outdated one is replaced when it reaches the top.
             if low != self.loads[to as usize] {
                 least.pop();
                 least.push(Reverse((self.loads[to as usize], to)));

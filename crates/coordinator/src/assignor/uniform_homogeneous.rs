@@ -19,6 +19,7 @@ fn quotas(owners: &[u32], members: usize) -> Vec<usize> {
     let mut held = vec![0_usize; members];
     owners.iter().filter(|owner| **owner != NO_OWNER).for_each(|owner| held[*owner as usize] += 1);
     let mut quotas = vec![least; members];
+    // Members that have the extra partition already keep it, which saves a move.
     for wants_more in [true, false] {
         for (quota, held) in quotas.iter_mut().zip(&held) {
             if more > 0 && (*held > least) == wants_more {

@@ -35,6 +35,7 @@ pub(super) struct JoinAttempt<'a> {
 impl JoinAttempt<'_> {
     fn rebalance_timeout_ms(&self) -> i32 {
         match self.version {
+            // Version 0 has no rebalance timeout (KIP-62).
             0 => self.request.session_timeout_ms,
             _ => self.request.rebalance_timeout_ms.max(0),
         }
@@ -102,7 +103,9 @@ impl ClassicContext<'_, '_> {
         let member_id = attempt.request.member_id;
         self.remove(member_id, Departure::Removed("the group is full".into()));
         self.forget_pending(member_id);
+        // The empty id makes the client forget the one that it had (KIP-389).
         self.refuse_join(attempt.ticket, "", ErrorCode::GROUP_MAX_SIZE_REACHED);
+        // The rebalance may have waited only for this member.
         self.complete_join_of_running_group();
     }
 
@@ -112,6 +115,7 @@ impl ClassicContext<'_, '_> {
         if let Some(slot) = instance.and_then(|instance| self.group.members.slot_of_instance(instance)) {
             self.replace(attempt, slot, id);
         } else if instance.is_none() && attempt.version >= MEMBER_ID_REQUIRED_SINCE {
+            // A client that gives up and tries again would otherwise leave a member behind each time (KIP-394).
             self.require_member_id(attempt, id);
         } else {
             self.add(attempt, id);
@@ -192,6 +196,7 @@ impl ClassicContext<'_, '_> {
             syncing: None,
         });
         if let Some(slot) = self.group.members.slot(&id) {
+            // The client sends no heartbeats while its first JoinGroup is parked, so its session timeout can't apply yet.
             self.set_session_timer(slot, NEW_MEMBER_JOIN_TIMEOUT);
         }
         self.note_joined(attempt, &id);
@@ -208,6 +213,7 @@ impl ClassicContext<'_, '_> {
         self.note_joined(attempt, &id);
         let cause = RebalanceCause::Changed(id);
         match self.group.state {
+            // A restart of a static member causes no rebalance, unless the group would choose another protocol (KIP-345).
             GroupState::Stable
                 if self.group.members.preferred_protocol() == self.group.protocol && self.fits_in_record() =>
             {
@@ -221,6 +227,7 @@ impl ClassicContext<'_, '_> {
 
     fn rename(&mut self, slot: usize, id: &Arc<str>) -> Arc<str> {
         let before = Arc::clone(&self.group.members.at(slot).id);
+        // Parked requests are those of the replaced process, which must stop.
         if let Some(ticket) = self.group.members.set_joining(slot, None) {
             self.refuse_join(ticket, &before, ErrorCode::FENCED_INSTANCE_ID);
         }
@@ -241,6 +248,7 @@ impl ClassicContext<'_, '_> {
     /// leads the group, it must not compute new assignments: from version 9 on the response says so (KIP-814); before, the
     /// response names the member's old id as the leader.
     fn keep_assignments(&mut self, attempt: JoinAttempt<'_>, slot: usize, led_by: Arc<str>) {
+        // No generation follows, so the new member id must be written now, or the next coordinator would fence it.
         self.write_group();
         self.group.members.set_joining(slot, None);
         let member = self.group.members.at(slot);

@@ -31,6 +31,7 @@ impl ClassicContext<'_, '_> {
 
     /// Begins a rebalance of the group: all members have to rejoin.
     pub(super) fn prepare_rebalance(&mut self, cause: RebalanceCause) {
+        // The assignment that these members wait for would be outdated when it arrives.
         if self.group.state == GroupState::CompletingRebalance {
             self.cancel_assignments();
         }
@@ -39,6 +40,7 @@ impl ClassicContext<'_, '_> {
         self.set_state(GroupState::PreparingRebalance);
         self.note(Event::RebalanceBegan { cause });
         if self.group.was_empty {
+            // Consumers usually start together. The delay saves a rebalance for each of them (KIP-134).
             self.begin_initial_delay();
         } else if self.group.all_joined() {
             self.complete_join();
@@ -91,9 +93,11 @@ impl ClassicContext<'_, '_> {
         self.timers.cancel(&Timer::JoinPhase(Arc::clone(self.name)));
         self.group.initial = None;
         self.remove_members_not_joined();
+        // Only static members are left and none has joined, so nobody could compute an assignment.
         if !self.choose_leader() {
             return self.set_join_timer(self.group.members.rebalance_timeout().max(NOBODY_JOINED_WAIT_MIN));
         }
+        // A negative generation means "no member" in OffsetCommit, so the number must not wrap around.
         self.group.generation = self.group.generation.checked_add(1).unwrap_or(1);
         self.group.protocol = self.group.members.preferred_protocol();
         self.group.forget_subscriptions();
@@ -104,11 +108,13 @@ impl ClassicContext<'_, '_> {
             joining: self.step.now.monotonic.saturating_sub(self.group.phase_began),
         });
         if self.group.members.is_empty() {
+            // No SyncGroup follows that would write the group. Its offsets expire from this time on (KIP-211).
             self.set_state(GroupState::Empty);
             self.write_group();
         } else {
             self.set_state(GroupState::CompletingRebalance);
             self.respond_to_joins();
+            // A member that sends heartbeats but no SyncGroup must not hold up the group for ever.
             let until = self.step.now.monotonic + self.group.members.rebalance_timeout();
             self.timers.set(Timer::SyncPhase(Arc::clone(self.name)), until);
         }
@@ -140,6 +146,7 @@ impl ClassicContext<'_, '_> {
     fn respond_to_joins(&mut self) {
         for slot in 0..self.group.members.len() {
             let member = self.group.members.at(slot);
+            // Only the leader needs the subscriptions. Sending them to all would grow with the square of the group.
             let lists_members = self.group.is_led_by(&member.id);
             let response = member.joining.map(|_| self.join_response(member, lists_members));
             let ticket = self.group.members.set_joining(slot, None);
@@ -148,6 +155,7 @@ impl ClassicContext<'_, '_> {
             }
             self.group.members.clear_is_new(slot);
             self.group.members.set_has_to_sync(slot, true);
+            // The member couldn't send heartbeats while it was parked.
             self.begin_session(slot);
         }
     }

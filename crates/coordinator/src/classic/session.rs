@@ -34,8 +34,10 @@ impl ClassicContext<'_, '_> {
             self.note_fenced(slot, request.generation_id);
             return ErrorCode::ILLEGAL_GENERATION;
         }
+        // Also during a rebalance: the member may need until the rebalance timeout to join again (KIP-62).
         self.begin_session(slot);
         match self.group.state {
+            // Members learn of a rebalance by this error. Those that complete one have joined already.
             GroupState::PreparingRebalance => ErrorCode::REBALANCE_IN_PROGRESS,
             _ => ErrorCode::NONE,
         }
@@ -68,6 +70,7 @@ impl ClassicContext<'_, '_> {
                 Err(error) => leaving.result(error),
             })
             .collect();
+        // One rebalance for all members of the request.
         if let Some(member) = first
             && self.group.state != GroupState::Empty
         {
@@ -106,6 +109,7 @@ impl ClassicContext<'_, '_> {
             GroupState::Stable | GroupState::CompletingRebalance => {
                 self.prepare_rebalance(RebalanceCause::Left(Arc::clone(id)))
             }
+            // The rebalance may have waited only for this member.
             GroupState::PreparingRebalance => self.complete_join_if_all_joined(),
             GroupState::Empty => {}
         }

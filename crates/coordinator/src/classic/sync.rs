@@ -23,6 +23,7 @@ impl ClassicContext<'_, '_> {
         if !self.group.members.any_has_to_sync() {
             self.timers.cancel(&Timer::SyncPhase(Arc::clone(self.name)));
         }
+        // The leader was faster than this member.
         if self.group.state == GroupState::Stable {
             return self.respond_to_sync(slot, ticket);
         }
@@ -60,10 +61,12 @@ impl ClassicContext<'_, '_> {
         let assignments: HashMap<&str, &[u8]> = assignments.collect();
         let to_members = assignments.iter().filter(|(id, _)| self.group.members.slot(id).is_some());
         let bytes = to_members.map(|(_, assignment)| assignment.len()).sum();
+        // Before any change: a failed append would make the broker drop and load the whole shard.
         if self.group.batch_bytes(self.name, bytes) > self.settings.record_bytes_max {
             return self.reject_assignment();
         }
         for slot in 0..self.group.members.len() {
+            // A member that the leader has left out gets an empty assignment, as in Kafka.
             let assignment = assignments.get(&*self.group.members.at(slot).id);
             self.group
                 .members
@@ -72,6 +75,7 @@ impl ClassicContext<'_, '_> {
         let assigning = self.step.now.monotonic.saturating_sub(self.group.phase_began);
         self.note(Event::Assigned { generation: self.group.generation, assigning });
         self.set_state(GroupState::Stable);
+        // The responses below leave when this record is committed, so the next coordinator knows the assignments.
         self.write_group();
         for slot in 0..self.group.members.len() {
             if let Some(ticket) = self.group.members.set_syncing(slot, None) {

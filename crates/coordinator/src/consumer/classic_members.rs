@@ -155,6 +155,7 @@ impl ConsumerContext<'_, '_> {
         self.check_room(id).map_err(|error| refused(error.code()))?;
         self.check_classic(request).map_err(refused)?;
         let is_unknown = request.member_id.is_empty();
+        // Nothing is stored for this id, because a consumer group takes any id that a member brings (KIP-394).
         if is_unknown && request.group_instance_id.is_none() && version >= REQUIRES_ID_FROM {
             return Err(JoinResponse::refused(id, ErrorCode::MEMBER_ID_REQUIRED));
         }
@@ -187,6 +188,7 @@ impl ConsumerContext<'_, '_> {
         let (subscription, _) =
             Subscription::decode_blob(first.metadata).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
         let metadata = self.new_classic_metadata(&requested, client, request, &subscription);
+        // Before the first record: the records of a refused request would be written all the same.
         self.check_bytes(&requested, &metadata).map_err(|error| error.code())?;
         let updated = self.store_member(requested, metadata, client, &request.reason.unwrap_or_default().to_str());
         self.refresh(client, &updated);
@@ -205,6 +207,7 @@ impl ConsumerContext<'_, '_> {
             generation: self.group.members[&id].epoch,
             protocol_type: Some(PROTOCOL_TYPE.into()),
             protocol: Some(first.name.into()),
+            // No member is the leader, so each sends an empty SyncGroup and the coordinator's assignment counts.
             leader: "".into(),
             skip_assignment: false,
             member_id: id,
@@ -296,6 +299,7 @@ impl ConsumerContext<'_, '_> {
         let rejoins = match member.state {
             _ if member.epoch < self.group.assignment_epoch => true,
             MemberState::UnrevokedPartitions => true,
+            // Joining again gains nothing until the other members have released the partitions.
             MemberState::UnreleasedPartitions => !self.group.waits_for_others(&id, member),
             MemberState::Stable | MemberState::Unknown => false,
         };
@@ -310,6 +314,7 @@ impl ConsumerContext<'_, '_> {
     /// Starts the time in which a member with the classic protocol must send its next JoinGroup, unless it runs already.
     fn start_rejoin_timer(&mut self, id: &Arc<str>) {
         let timer = Timer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id));
+        // Further heartbeats must not postpone the deadline.
         if self.timers.due(&timer).is_none() {
             let timeout = self.group.members[id].rebalance_timeout();
             self.timers.set(timer, self.step.now.monotonic + timeout);

@@ -39,6 +39,7 @@ impl Shard {
 impl ConsumerContext<'_, '_> {
     /// Applies a record to the state of the group, and adds the record to those that the caller appends to the log.
     pub(super) fn apply(&mut self, record: Record) {
+        // The same code as in a load, so the state in memory always equals that of the log.
         self.group.replay(&record);
         self.step.write(record);
     }

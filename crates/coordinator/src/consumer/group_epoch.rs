@@ -43,6 +43,7 @@ fn hash_of(image: &Image, topic: &Topic) -> i64 {
     topic.partitions.len().hash(&mut hasher);
     for partition in &topic.partitions {
         let racks = partition.replicas.iter().filter_map(|id| image.broker(*id)?.rack.as_deref());
+        // A set, so that another order of the replicas causes no rebalance.
         let racks: BTreeSet<&str> = racks.collect();
         racks.hash(&mut hasher);
     }

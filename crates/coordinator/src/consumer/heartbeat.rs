@@ -57,6 +57,7 @@ impl Shard {
         if request.member_epoch == LEAVE_GROUP_MEMBER_EPOCH || request.member_epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
             return self.leave_by_heartbeat(step, request);
         }
+        // Only a joining member creates a group. Any other has an epoch from a group that no longer exists.
         if request.member_epoch == JOIN_GROUP_MEMBER_EPOCH {
             self.create_group_for_joining(step, client, request)?;
         }
@@ -106,6 +107,7 @@ impl ConsumerContext<'_, '_> {
             return Ok(quiet);
         }
         let requested = self.find_member(request)?;
+        // A member sends all fields after an error or a lost response, and then needs its assignment again (KIP-848).
         let says_all = request.rebalance_timeout_ms != -1
             && (request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some())
             && request.topic_partitions.is_some();
@@ -115,6 +117,7 @@ impl ConsumerContext<'_, '_> {
             }
             requested => self.update(requested, client, request)?,
         };
+        // The three steps of KIP-848 in their order: the group epoch, the target assignment, this member's own.
         self.refresh(client, &updated);
         let reported = request.topic_partitions.as_ref();
         let moved = self.reconcile(&updated, || reported.map(partitions_of))?;
@@ -145,6 +148,7 @@ impl ConsumerContext<'_, '_> {
         let (id, epoch) = (Arc::clone(id), member.epoch);
         let has_all = request.topic_partitions.is_some() && request.rebalance_timeout_ms != -1;
         let is_full = has_all && request.subscribed_topic_regex.is_some();
+        // A heartbeat with all fields must get the assignment, which the caller adds.
         (!is_full).then(|| self.response_with(id, epoch, None))
     }
 
@@ -195,6 +199,7 @@ impl ConsumerContext<'_, '_> {
         let (id, epoch) = (request.member_id, request.member_epoch);
         let reported = request.topic_partitions.as_ref();
         if epoch == JOIN_GROUP_MEMBER_EPOCH {
+            // Only joining members are refused, so a lower limit removes nobody.
             self.check_room(id)?;
             return self.find_joining_member(id, request.instance_id, false);
         }
@@ -232,6 +237,7 @@ impl ConsumerContext<'_, '_> {
                 None => RequestedMember::New(fresh()),
             }),
             Some((_, Some((owner, _)))) if **owner == *id => Ok(RequestedMember::Existing(Arc::clone(owner))),
+            // With the consumer protocol the owner must have left first (KIP-848). With the classic one it is fenced (KIP-345).
             Some((_, Some((owner, member))))
                 if classic || member.classic().is_some() || member.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH =>
             {
@@ -258,6 +264,7 @@ impl ConsumerContext<'_, '_> {
         {
             self.group.check_regex(expression)?;
         }
+        // Before the first record: the records of a refused request would be written all the same.
         self.check_bytes(&requested, &metadata)?;
         if let RequestedMember::Existing(id) = &requested
             && self.group.members[id].classic().is_some()
@@ -297,6 +304,7 @@ impl ConsumerContext<'_, '_> {
         client: Client<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> ConsumerGroupMemberMetadata {
+        // A heartbeat leaves out the fields that haven't changed (KIP-848).
         let or = |said: Option<&str>, known: &Option<Arc<str>>| said.map(Arc::from).or_else(|| known.clone());
         ConsumerGroupMemberMetadata {
             instance_id: or(request.instance_id, &before.instance_id),
@@ -358,6 +366,7 @@ impl ConsumerContext<'_, '_> {
             let (group, member) = (Arc::clone(&self.group.id), Arc::clone(&id));
             self.apply(Record::ConsumerGroupMemberMetadata { group, member, value: Some(metadata) });
         }
+        // After the member's record, which has updated the numbers of subscribers.
         let regex_changed = regex != regex_before;
         if regex_changed {
             self.replace_regex(client, regex_before.as_ref(), regex.as_ref());
@@ -381,9 +390,11 @@ impl ConsumerContext<'_, '_> {
     fn replace(&mut self, old: &Arc<str>, new: &Arc<str>) {
         let mut member = self.group.members[old].clone();
         let target = self.group.targets.get(old).cloned().unwrap_or_default();
+        // The tombstones come first: the old id must release the instance id and the partitions before the new one takes them.
         self.remove(old);
         self.cancel_timers(old);
         self.note(Event::Left { member: Arc::clone(old), cause: Departure::Replaced });
+        // The new process joins with epoch 0, and its reconciliation brings it to the present one.
         (member.epoch, member.previous_epoch) = (0, 0);
         let group = || Arc::clone(&self.group.id);
         let records = [
@@ -409,6 +420,7 @@ impl ConsumerContext<'_, '_> {
     /// Raises the group epoch if the member or the subscribed topics have changed, and computes a new target assignment if one is
     /// due.
     pub(super) fn refresh(&mut self, client: Client<'_>, updated: &UpdatedMember) {
+        // Before the epoch, whose hash covers the topics that the expressions match.
         let regex_moved = self.refresh_regex(client, &updated.id);
         let cause = match updated {
             UpdatedMember { is_new: true, id, .. } => Some(RebalanceCause::Joined(Arc::clone(id))),

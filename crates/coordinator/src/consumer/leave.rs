@@ -78,8 +78,10 @@ impl ConsumerContext<'_, '_> {
             self.remove(id);
             self.cancel_timers(id);
             self.note(Event::Left { member: Arc::clone(id), cause: cause.clone() });
+            // After the removal, which has lowered the number of subscribers.
             regex.iter().for_each(|regex| self.forget_unused(regex));
         }
+        // One new epoch for all members that leave.
         if let Some((last, _)) = gone.last() {
             self.update_epoch(Some(RebalanceCause::Left(Arc::clone(last))));
         }
@@ -100,6 +102,7 @@ impl ConsumerContext<'_, '_> {
 impl ConsumerGroup {
     fn tombstones_of(&self, id: &Arc<str>) -> [Record; 3] {
         let group = || Arc::clone(&self.id);
+        // Kafka's order: its replay refuses to remove a member that still has an assignment or a target.
         [
             Record::ConsumerGroupCurrentMemberAssignment { group: group(), member: Arc::clone(id), value: None },
             Record::ConsumerGroupTargetAssignmentMember { group: group(), member: Arc::clone(id), value: None },
@@ -117,6 +120,7 @@ impl ConsumerGroup {
             regex: Arc::clone(regex),
             value: None,
         }));
+        // Last, because this tombstone removes the group.
         records.push(Record::ConsumerGroupMetadata { group: group(), value: None });
         records
     }

@@ -51,6 +51,7 @@ impl Shard {
             Some(Group::Classic(group)) if group.is_empty() => Vec::new(),
             Some(Group::Classic(group)) => self.upgraded(step.image, name, group, joining)?,
         };
+        // All checks have passed. The tombstone precedes the new records, so a replay never has two groups of one name.
         let was = self.take_classic_group(step, name);
         let id: Arc<str> = name.into();
         self.groups.insert(Arc::clone(&id), Group::Consumer(ConsumerGroup::new(Arc::clone(&id))));
@@ -88,6 +89,7 @@ impl Shard {
         let mut given = HashSet::new();
         let upgraded = group.members().iter().map(|member| upgrade(image, group, member, &mut given));
         let mut upgraded: Vec<(Arc<str>, Member)> = upgraded.collect::<Result<_, _>>().map_err(no)?;
+        // During a rebalance members may still read partitions that their assignments lack.
         if !group.is_stable() {
             keep_owned(image, group, &mut upgraded, &mut given);
         }
@@ -149,6 +151,7 @@ impl Shard {
         rebalance: Option<RebalanceCause>,
     ) {
         let Some(mut context) = self.consumer_context(step, name) else { return };
+        // Before the tombstones, which remove the members that it is made from.
         let classic = context.downgraded();
         let tombstones = context.group.tombstones(name);
         context.cancel_all_timers();
@@ -157,6 +160,7 @@ impl Shard {
             self.replay_consumer(&tombstone);
             step.write(tombstone);
         }
+        // After the tombstones and in their batch, so that a replay has exactly one group of this name.
         self.put_classic_group(step, name, classic, rebalance);
     }
 }
@@ -172,6 +176,7 @@ impl ConsumerContext<'_, '_> {
             let value = Some(member.metadata.clone());
             records.push(Record::ConsumerGroupMemberMetadata { group: group(), member: Arc::clone(id), value });
         }
+        // The members go on sending their generation, which is their member epoch from now on.
         let value = Some(ConsumerGroupMetadata { epoch: generation, metadata_hash: 0 });
         records.push(Record::ConsumerGroupMetadata { group: group(), value });
         for (id, member) in &members {
@@ -301,6 +306,7 @@ fn upgrade(
     let metadata = classic.metadata(protocol);
     let (subscription, _) = Subscription::decode_blob(&metadata).map_err(|_| MALFORMED)?;
     let (assignment, _) = Assignment::decode_blob(&classic.assignment).map_err(|_| MALFORMED)?;
+    // The coordinator's assignors couldn't pass on the data of a custom assignor.
     if assignment.user_data.is_some_and(|data| !data.is_empty()) {
         return Err(CUSTOM);
     }

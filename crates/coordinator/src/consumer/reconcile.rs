@@ -40,6 +40,7 @@ pub(super) fn next(
     let next = match member.state {
         MemberState::Stable if member.epoch != input.epoch => Some(advance(member, member.epoch, input)),
         MemberState::Stable => drop_unsubscribed(member, input),
+        // The member still has partitions to give up, so it keeps its epoch and gets no new ones.
         MemberState::UnrevokedPartitions if has_any(input.reported, &member.pending_revocation) => {
             drop_unsubscribed(member, input)
         }
@@ -101,12 +102,14 @@ struct TargetDifference {
 
 fn advance(member: &Member, epoch: i32, input: &ReconciliationInput<'_>) -> CurrentMemberAssignment {
     let TargetDifference { mut kept, given_up, added, others_have_some } = difference(member, input);
+    // Revocation comes first and in the old epoch, in which the member can still commit these offsets.
     if !given_up.is_empty() && has_any(input.reported, &given_up) {
         return at(member, epoch, MemberState::UnrevokedPartitions, kept, given_up);
     }
     for (topic, partitions) in added {
         kept.entry(topic).or_default().extend(partitions);
     }
+    // The member takes the free partitions now, and the others when their owners have released them.
     let state = if others_have_some { MemberState::UnreleasedPartitions } else { MemberState::Stable };
     at(member, input.epoch, state, kept, Partitions::new())
 }
@@ -120,6 +123,7 @@ fn difference(member: &Member, input: &ReconciliationInput<'_>) -> TargetDiffere
         let has = member.assigned.get(topic).unwrap_or(&none);
         let mine = member.pending_revocation.get(topic).unwrap_or(&none);
         let owned = input.partition_epochs.get(topic);
+        // A partition that this member has just revoked is still listed as owned, but by nobody else.
         let is_free = |p: &i32| !owned.is_some_and(|owned| owned.contains_key(p)) || mine.contains(p);
         let (added, unreleased): (BTreeSet<i32>, BTreeSet<i32>) = target.difference(has).copied().partition(is_free);
         difference.others_have_some |= !unreleased.is_empty();

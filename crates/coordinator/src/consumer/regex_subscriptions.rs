@@ -90,6 +90,7 @@ impl ConsumerContext<'_, '_> {
     pub(super) fn refresh_regex(&mut self, client: Client<'_>, id: &Arc<str>) -> bool {
         let member = &self.group.members[id];
         let Some(regex) = member.regex().filter(|_| self.has_outdated_regex(member)).cloned() else { return false };
+        // The other expressions are only marked. Each is resolved with the authorization of its own subscriber.
         if self.are_regexes_due() {
             self.group.volatile.outdated_regexes = self.group.regex_subscribers.keys().map(Arc::clone).collect();
             self.note_refreshed();
@@ -114,6 +115,7 @@ impl ConsumerContext<'_, '_> {
     fn resolve(&mut self, client: Client<'_>, regex: &Arc<str>) -> bool {
         self.group.volatile.outdated_regexes.remove(regex);
         let topics = self.matches(client, regex);
+        // Equal matches get no record, so a regular refresh causes no rebalance.
         if self.group.resolved_regexes.get(regex).is_some_and(|known| known.topics == topics) {
             return false;
         }

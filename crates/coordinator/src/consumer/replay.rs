@@ -77,6 +77,7 @@ impl ConsumerGroup {
 
     fn put_member(&mut self, id: &Arc<str>, metadata: &ConsumerGroupMemberMetadata) {
         let mut member = self.members.remove(id).unwrap_or_else(Member::new);
+        // In this order: the old metadata may have the same instance id, whose entry must remain.
         self.unsubscribe(id, &member.metadata);
         self.subscribe(id, metadata);
         member.metadata = metadata.clone();
@@ -115,6 +116,7 @@ impl ConsumerGroup {
     }
 
     fn unsubscribe(&mut self, id: &Arc<str>, metadata: &ConsumerGroupMemberMetadata) {
+        // The instance id may belong to the member's successor already.
         if let Some(instance) = &metadata.instance_id
             && self.static_members.get(instance) == Some(id)
         {

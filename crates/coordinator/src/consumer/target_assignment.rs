@@ -41,6 +41,7 @@ impl ConsumerContext<'_, '_> {
         let timer = Timer::Assignment(Arc::clone(&self.group.id));
         match self.time_until_assignment() {
             Duration::ZERO => self.assign_at_once(),
+            // A timer that runs already is kept, so that further changes don't postpone the assignment.
             delay if self.timers.due(&timer).is_none() => self.timers.set(timer, self.step.now.monotonic + delay),
             _ => {}
         }
@@ -75,8 +76,10 @@ impl ConsumerContext<'_, '_> {
             let (group, value) = (Arc::clone(&self.group.id), Some(partitions));
             self.apply(Record::ConsumerGroupTargetAssignmentMember { group, member, value });
         }
+        // The epoch follows the members' targets, because it declares them complete.
         let value = TargetAssignmentMetadata {
             assignment_epoch: self.group.epoch,
+            // 0 would mean "unknown".
             assignment_timestamp: self.step.now.wall.0.max(1),
         };
         let (group, generation) = (Arc::clone(&self.group.id), value.assignment_epoch);
@@ -95,6 +98,7 @@ impl ConsumerContext<'_, '_> {
         let mut shares = input.shares(&owners);
         let changed = group.members.keys().zip(&mut shares).filter_map(|(id, share)| {
             let share = std::mem::take(share);
+            // Only changed targets are written, so a small change of a large group costs few records.
             let is_same = group.targets.get(id).map_or(share.is_empty(), |target| *target == share);
             (!is_same).then(|| (Arc::clone(id), share))
         });

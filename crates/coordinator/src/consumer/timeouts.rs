@@ -53,6 +53,7 @@ impl Shard {
         departure: impl Fn(Duration) -> Departure,
     ) {
         let Some(context) = self.consumer_context(step, group) else { return };
+        // The member may have left or done its part since the timer was set.
         let Some(late) = context.group.members.get(member).filter(|member| waits(member)) else { return };
         let departure = departure(late.rebalance_timeout());
         self.remove_members(step, group, &[(Arc::clone(member), departure)]);

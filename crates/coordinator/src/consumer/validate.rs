@@ -21,6 +21,7 @@ pub(super) fn check(
     settings: &Settings,
 ) -> Result<(), ConsumerGroupError> {
     let epoch = request.member_epoch;
+    // From version 1 on, members choose their own id, also for the first heartbeat (KIP-1082).
     let named = version >= 1 || epoch > 0 || epoch == LEAVE_GROUP_MEMBER_EPOCH;
     let joins = epoch == JOIN_GROUP_MEMBER_EPOCH;
     let has_partitions = request.topic_partitions.as_ref().is_some_and(|partitions| partitions.is_empty());
@@ -121,6 +122,7 @@ impl ConsumerGroup {
             return Ok(());
         }
         let member = self.members.get(member_id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
+        // Earlier versions of OffsetCommit can't report STALE_MEMBER_EPOCH (KIP-848).
         if member.classic().is_none() && version < 9 {
             return Err(ErrorCode::UNSUPPORTED_VERSION);
         }

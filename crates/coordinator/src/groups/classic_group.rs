@@ -92,6 +92,7 @@ impl ClassicGroup {
             let subscription = (Arc::clone(&protocol), Arc::clone(&member.subscription));
             group.members.insert(Member::of(member, vec![subscription]));
         }
+        // Only complete generations are written, so a loaded group is never in a rebalance.
         group.state = if group.members.is_empty() { GroupState::Empty } else { GroupState::Stable };
         group.state_since = (metadata.current_state_timestamp != -1).then_some(metadata.current_state_timestamp);
         group.protocol_type = (!metadata.protocol_type.is_empty()).then(|| Arc::clone(&metadata.protocol_type));
@@ -237,6 +238,7 @@ impl ClassicGroup {
     /// # Errors
     /// `UNKNOWN_MEMBER_ID`; `FENCED_INSTANCE_ID` if another member has taken over the instance id (KIP-345).
     pub(crate) fn validate_member(&self, member_id: &str, instance_id: Option<&str>) -> Result<usize, ErrorCode> {
+        // The instance id comes first: a replaced process must get FENCED_INSTANCE_ID and stop, not join again (KIP-345).
         if let Some(instance) = instance_id {
             let owner = self.members.slot_of_instance(instance).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
             if *self.members.at(owner).id != *member_id {
@@ -274,10 +276,12 @@ impl ClassicGroup {
         if generation < 0 && self.state == GroupState::Empty {
             return Ok(());
         }
+        // An outsider would overwrite the offsets of running members.
         if generation < 0 && member_id.is_empty() && instance_id.is_none() {
             return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
         self.validate(member_id, instance_id, generation)?;
+        // The member has the new generation, but not yet its partitions. Before that it may commit what it has read.
         if self.state == GroupState::CompletingRebalance {
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
@@ -296,6 +300,7 @@ impl ClassicGroup {
     }
 
     pub(crate) fn all_joined(&self) -> bool {
+        // Clients that have just got their member id are awaited too (KIP-394).
         self.members.joining() == self.members.len() && self.pending.is_empty()
     }
 

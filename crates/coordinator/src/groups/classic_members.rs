@@ -188,6 +188,7 @@ impl Members {
         if let Some(double) = double {
             self.remove(double);
         }
+        // Looked up only now, because the removal above has moved a member to another slot.
         if let Some(double) = self.slot(&member.id) {
             self.remove(double);
         }

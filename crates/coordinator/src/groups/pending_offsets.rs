@@ -65,6 +65,7 @@ impl PendingOffsets {
         for (group, at) in self.producers.remove(&producer).unwrap_or_default() {
             let Some(offsets) = self.groups.get_mut(&group).and_then(|of| of.get_mut(&at)) else { continue };
             let Some((number, commit)) = offsets.producers.remove(&producer) else { continue };
+            // The order of the records decides, not that of the markers, so that a compaction changes nothing.
             let counts = result == TransactionResult::Commit && number > offsets.superseded;
             if counts {
                 offsets.superseded = number;

@@ -41,6 +41,7 @@ impl Shard {
             Ok(group) => group,
             Err(error) => return vec![error; partitions],
         };
+        // Version 5 has removed the retention time from the request (KIP-211).
         let retention = Some(request.retention_time_ms).filter(|_| version <= 4).filter(|retention| *retention != -1);
         let expire_timestamp = retention.map(|retention| step.now.wall.0.saturating_add(retention));
         let commit = CommitScope { group, expire_timestamp };
@@ -80,6 +81,7 @@ impl Shard {
     pub(super) fn offset_error(&self, partition: &OffsetCommitRequestPartition<'_>) -> ErrorCode {
         let metadata = partition.committed_metadata.unwrap_or_default().to_str();
         let max = self.settings.offset_metadata_bytes_max;
+        // A text never has more UTF-16 code units than UTF-8 bytes, so most need no counting.
         if metadata.len() > max && metadata.encode_utf16().count() > max {
             return ErrorCode::OFFSET_METADATA_TOO_LARGE;
         }
@@ -117,9 +119,11 @@ impl Shard {
     pub(crate) fn replay_offset(&mut self, record: &Record) {
         let Record::OffsetCommit { group, topic, partition, value } = record else { return };
         let Some(value) = value else {
+            // A tombstone also removes pending offsets, as a compaction of the log would.
             self.offsets.pending.remove(group, topic, *partition);
             return self.offsets.remove(group, topic, *partition);
         };
+        // This record is later in the log, so it wins even if their transactions commit afterwards.
         self.offsets.pending.supersede(group, topic, *partition);
         self.offsets.put(group, topic, *partition, value);
         self.keep_group(group);

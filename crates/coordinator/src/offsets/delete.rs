@@ -34,6 +34,7 @@ impl Shard {
         let name = Arc::clone(name);
         let (mut errors, mut gone) = (Vec::new(), Vec::new());
         for topic in &request.topics {
+            // A member that reads the topic would lose its position (KIP-496).
             let is_subscribed = group.is_subscribed_to(topic.name);
             let error = if is_subscribed { ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC } else { ErrorCode::NONE };
             errors.extend(topic.partitions.iter().map(|_| error));
@@ -64,11 +65,13 @@ impl Shard {
         let partitions = |(topic, partitions): (&Arc<str>, &BTreeMap<i32, _>)| {
             partitions.keys().map(|partition| (Arc::clone(topic), *partition)).collect::<Vec<_>>()
         };
+        // Pending offsets go too, or the commit of their transaction would bring the group back.
         let pending = self.offsets.pending.of_group(group);
         let all: BTreeSet<(Arc<str>, i32)> = offsets.flat_map(partitions).chain(pending).collect();
         for (topic, partition) in all {
             self.delete_offset(step, &name, &topic, partition);
         }
+        // After the offsets, because the replay of an offset creates its group.
         self.delete_group_records(step, &name);
         ErrorCode::NONE
     }
@@ -77,6 +80,7 @@ impl Shard {
     /// newer topic with the same name stay.
     pub fn topics_deleted(&mut self, step: &mut Step<'_>, topics: &[(Arc<str>, TopicId)]) {
         self.offsets.deleted.next.extend_from_slice(topics);
+        // A scan that is under way takes these topics up when it has ended.
         if self.timers.due(&Timer::DeletedTopics).is_none() {
             self.delete_offsets_of_deleted_topics(step);
         }

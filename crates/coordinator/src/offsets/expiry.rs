@@ -80,6 +80,7 @@ impl Shard {
         if expired.len() >= room {
             return expired.into_iter().last().map(|(topic, _)| topic);
         }
+        // An open transaction may still commit offsets of the group.
         if ends_without_offsets && self.offsets.of(name).is_none() && !self.offsets.pending.has_group(name) {
             self.delete_group_records(step, name);
         }
@@ -99,8 +100,10 @@ impl Shard {
         };
         let Some(offsets) = self.offsets.of(name) else { return Vec::new() };
         let from = (from.map_or(Bound::Unbounded, Bound::Included), Bound::Unbounded);
+        // The offsets of a subscribed topic never expire, however old their commit is (KIP-211).
         let unused = offsets.range::<str, _>(from).filter(|(topic, _)| !group.is_subscribed_to(topic));
         let expired = unused.flat_map(|(topic, partitions)| {
+            // The tombstone would also remove the offset that an open transaction is about to commit.
             let is_pending = |partition: i32| self.offsets.pending.has(name, topic, partition);
             let of_topic =
                 partitions.iter().filter(move |(partition, commit)| is_expired(commit) && !is_pending(**partition));

@@ -33,6 +33,7 @@ impl Shard {
             Some(partitions) => self.fetch_some(step.image, offsets, partitions),
             None => self.fetch_all(step.image, offsets),
         };
+        // The new owner of a partition would otherwise read records again that an open transaction has processed (KIP-447).
         if require_stable && self.offsets.pending.has_group(group) {
             let is_pending = |one: &&mut CommittedPartition| self.offsets.pending.has(group, &one.topic, one.partition);
             for unstable in fetched.iter_mut().filter(is_pending) {
@@ -54,6 +55,7 @@ impl Shard {
         let fetch = |(topic, partition): &(&str, i32)| {
             let (name, topic_id) = names.of(image, topic);
             let commit = offsets.and_then(|offsets| offsets.get(*topic)?.get(partition));
+            // The offsets of a deleted topic are removed only later, and must not count for a new one of the same name.
             let commit = commit.filter(|commit| is_of(commit, topic_id));
             self.fetched(&name, topic_id, *partition, commit)
         };

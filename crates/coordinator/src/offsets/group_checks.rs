@@ -75,6 +75,7 @@ impl Group {
             Group::Classic(_) if self.state_name() == "Stable" && self.has_known_subscriptions() => {
                 ExpiryRule::SinceCommit
             }
+            // The subscriptions are unknown during a rebalance and for other protocols, so any offset may be needed.
             Group::Classic(_) => ExpiryRule::Never,
         }
     }
@@ -109,6 +110,7 @@ impl Shard {
             return match generation {
                 // Clients without group management can store offsets under any name.
                 ..0 => Ok(request.group_id.into()),
+                // Clients know this error in OffsetCommit only from version 9 on (KIP-848).
                 _ if version >= 9 => Err(ErrorCode::GROUP_ID_NOT_FOUND),
                 _ => Err(ErrorCode::ILLEGAL_GENERATION),
             };

@@ -28,6 +28,7 @@ impl Shard {
         };
         let producer =
             ProducerIdentity { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };
+        // The records get the producer's id and epoch, so that the marker of its transaction decides on them (KIP-98).
         step.in_transaction(producer);
         let (scope, mut errors) = (CommitScope { group, expire_timestamp: None }, Vec::with_capacity(partitions));
         for topic in &request.topics {

@@ -52,6 +52,7 @@ impl Record {
         let kind = reader.field("kind", 0).map_err(DecodeError::Key)?;
         let key = &mut reader;
         Ok(Some(match kind {
+            // Kafka has written the same key with both numbers.
             0 | 1 => offset_commit(key, Value { kind, bytes: value })?,
             2 => {
                 let value = Value { kind, bytes: value }.read(4, 4, group_metadata)?;

@@ -186,6 +186,7 @@ fn member_metadata(value: &ConsumerGroupMemberMetadata) -> Vec<u8> {
 fn topic_partitions(partitions: &Partitions, epochs: &PartitionEpochs) -> Vec<TopicPartitions<'static>> {
     let topic = |(topic_id, partitions): (&_, &std::collections::BTreeSet<i32>)| {
         let epoch = |partition| epochs.get(topic_id)?.get(partition).copied();
+        // The two lists are matched by position, so the epochs are written for all partitions of a topic or for none.
         let epochs: Option<Vec<i32>> = partitions.iter().map(epoch).collect();
         TopicPartitions {
             topic_id: *topic_id,

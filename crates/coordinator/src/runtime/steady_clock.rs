@@ -18,6 +18,7 @@ impl SteadyClock {
         let Some(start) = self.0 else { return now.wall.0 };
         let run = now.monotonic.saturating_sub(start.monotonic).as_millis();
         let steady = start.wall.0.saturating_add(i64::try_from(run).unwrap_or(i64::MAX));
+        // The earlier of the two, so that neither clock alone makes anything expire.
         steady.min(now.wall.0)
     }
 }

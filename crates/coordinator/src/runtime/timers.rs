@@ -59,6 +59,7 @@ impl<T: Ord> Default for Timers<T> {
 impl<T: Clone + Ord + Hash> Timers<T> {
     /// Sets the monotonic time at which a timer expires, whether it is new or set already.
     pub fn set(&mut self, timer: T, at: Duration) {
+        // A later time leaves the heap alone, which keeps heartbeats cheap.
         if let Some(due) = self.due.get_mut(&timer)
             && due.queued <= at
         {
@@ -102,6 +103,7 @@ impl<T: Clone + Ord + Hash> Timers<T> {
                 self.due.remove(&timer);
                 return Some(timer);
             }
+            // The timer was extended since this entry was made.
             due.queued = due.at;
             self.queue.push(Reverse((due.at, timer)));
         }

@@ -41,11 +41,13 @@ impl Transactions {
         if !is_open && transaction.epoch > EPOCH_MAX {
             return Err(ErrorCode::PRODUCER_FENCED);
         }
+        // A repeated request needs no record.
         if is_open && transaction.has_all(partitions) {
             return Ok(());
         }
         let (id, mut next) = (Arc::clone(id), transaction.clone());
         if !is_open {
+            // The timeout counts from the first partition. Further ones don't prolong it.
             next.started_at = step.now.wall.0;
             self.timers.set(TransactionTimer::Timeout(Arc::clone(&id)), after(step.now, next.timeout_ms));
         }
@@ -56,6 +58,7 @@ impl Transactions {
         next.previous_producer_id = next.producer_id;
         next.next_producer_id = ProducerId::NONE;
         next.has_own_epoch = sender.has_own_epochs;
+        // Written before the producer may send records, so that each partition with records gets a marker (KIP-98).
         self.write(step, &id, next);
         Ok(())
     }

@@ -60,6 +60,7 @@ impl Transactions {
             return Ok(transaction.identity());
         }
         let (id, transaction) = (Arc::clone(id), transaction.clone());
+        // The markers take the last epoch, so the next transaction needs another producer id (KIP-890).
         let next_producer_id = match transaction.epoch >= EPOCH_MAX {
             true => fresh.ok_or(TransactionError::NeedsProducerId)?,
             false => ProducerId::NONE,
@@ -67,6 +68,7 @@ impl Transactions {
         // A producer that isn't sure may abort although it has begun nothing.
         let is_open = transaction.state == TransactionState::Ongoing;
         let ended = Transaction {
+            // The markers get a higher epoch than the records, so partitions refuse a late batch of this transaction (KIP-890).
             epoch: next_epoch(transaction.epoch),
             next_producer_id,
             has_own_epoch: true,
@@ -110,6 +112,7 @@ impl Transactions {
     pub fn marked(&mut self, step: &mut TransactionStep<'_>, ending: &Ending, partitions: &TransactionPartitions) {
         let Some(entry) = self.transactions.get_mut(&ending.transactional_id) else { return };
         let transaction = &mut entry.transaction;
+        // A late confirmation for an earlier transaction must not complete this one.
         if !transaction.state.is_ending() || transaction.identity() != ending.producer {
             return;
         }
@@ -157,6 +160,7 @@ fn answer_with_own_epochs(
     producer: ProducerIdentity,
     result: TransactionResult,
 ) -> Result<EndAnswer, ErrorCode> {
+    // A repeated request has the old producer id, if the first one has used up its epochs.
     let has_changed_id = transaction.previous_producer_id == producer.id
         && transaction.producer_id != producer.id
         && producer.epoch == EPOCH_MAX

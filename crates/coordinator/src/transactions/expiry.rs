@@ -31,6 +31,7 @@ impl Transactions {
         let (mut expired, mut last, mut looked_at) = (Vec::new(), None, 0);
         for (id, entry) in self.transactions.range::<str, _>((from, Bound::Unbounded)).take(LOOKED_AT_MAX) {
             let (state, updated_at) = (entry.transaction.state, entry.transaction.updated_at);
+            // Without its state, an unfinished transaction would never get its markers, and would block consumers for ever.
             let is_used = state == TransactionState::Ongoing || state.is_ending();
             if !is_used && clock.saturating_sub(updated_at) >= expiration {
                 expired.push(Arc::clone(id));

@@ -49,6 +49,7 @@ impl Transactions {
                 if transaction.state.is_ending() {
                     return Err(ErrorCode::CONCURRENT_TRANSACTIONS.into());
                 }
+                // A producer that names its id may only continue itself, and must not fence its successor (KIP-360).
                 if start.present.is_some_and(|present| !transaction.was_given(present)) {
                     return Err(ErrorCode::PRODUCER_FENCED.into());
                 }
@@ -58,6 +59,7 @@ impl Transactions {
                             true => fresh.ok_or(TransactionError::NeedsProducerId)?,
                             false => ProducerId::NONE,
                         };
+                        // The new instance must wait until all partitions have aborted the old one's records. It retries after this error.
                         self.fence(step, &id, transaction, next_id);
                         return Err(ErrorCode::CONCURRENT_TRANSACTIONS.into());
                     }
@@ -70,6 +72,7 @@ impl Transactions {
         };
         let identity = next.identity();
         self.write(step, &id, next);
+        // After the write, whose replay sets the last epoch from the record alone.
         if let Some(entry) = self.transactions.get_mut(&id) {
             entry.last_epoch = last_epoch;
         }
@@ -123,6 +126,7 @@ fn restart(
         Some(epoch) if epoch != before.epoch && epoch == last_epoch => (before.identity(), last_epoch),
         Some(epoch) if epoch != before.epoch => return Err(ErrorCode::PRODUCER_FENCED.into()),
         _ => {
+            // The higher epoch fences all earlier instances. The last one is kept for an abort by the coordinator.
             let next = match before.epoch >= EPOCH_MAX {
                 true => {
                     let id = fresh.ok_or(TransactionError::NeedsProducerId)?;

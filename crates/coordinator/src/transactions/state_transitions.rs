@@ -96,9 +96,11 @@ impl Transactions {
         };
         self.timers.cancel(&TransactionTimer::Timeout(Arc::clone(id)));
         let decided = Transaction { state, previous_producer_id: transaction.producer_id, ..transaction };
+        // No marker is needed, so one record both decides and completes.
         if decided.partitions.is_empty() {
             return self.complete(step, id, decided);
         }
+        // The decision is written before any marker: the next coordinator must end the transaction in the same way.
         self.write(step, id, decided);
         self.decided.push(Arc::clone(id));
     }
@@ -109,6 +111,7 @@ impl Transactions {
             TransactionState::PrepareCommit => TransactionState::CompleteCommit,
             _ => TransactionState::CompleteAbort,
         };
+        // A new producer id takes over only now, because the markers needed the old one (KIP-890).
         let ProducerIdentity { id: producer_id, epoch } = decided.next_identity();
         let completed = Transaction {
             state,

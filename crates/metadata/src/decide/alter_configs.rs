@@ -127,6 +127,7 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
     let (mut records, mut reply) = (Vec::new(), Vec::new());
     let mut subscriptions = image.client_metrics().count();
     for wanted in &intent.resources {
+        // Each resource is decided from the same image, so a second entry wouldn't see the first one's changes.
         let decided = match occurrences[&wanted.resource] {
             1 => alter(image, intent, wanted).and_then(|changed| within(&mut subscriptions, image, wanted, changed)),
             _ => Err(Refusal::InvalidRequest("Each resource must appear at most once.".into())),
@@ -141,7 +142,9 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
         );
         return Err(Refusal::PolicyViolation(text));
     }
+    // In the same batch: no image may have the new minimum together with the old eligible leaders (KIP-966).
     records.extend(eligible_leaders::after_configs(image, &records));
+    // Only now, so that a validation gets the same errors as the real request.
     if intent.validate_only {
         records.clear();
     }
@@ -174,6 +177,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceChanges) -> Resu
     let nothing = Configs::default();
     let current = configs(image, &wanted.resource).unwrap_or(&nothing);
     let mut next: BTreeMap<&str, Option<String>> = BTreeMap::new();
+    // AlterConfigs resets every key that it doesn't name. IncrementalAlterConfigs keeps them (KIP-339).
     if intent.replace {
         next.extend(current.iter().map(|(key, _)| (&**key, None)));
     }
@@ -182,6 +186,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceChanges) -> Resu
         check_len(&change.key, value.as_deref().unwrap_or_default())?;
         next.insert(&change.key, value);
     }
+    // The result is checked as a whole, because one config can limit another.
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;
     // A request that replaces all configs must repeat the stored value, so it chooses nothing by that.
@@ -189,6 +194,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceChanges) -> Resu
     if chooses_one_in_sync(&wanted.resource, &next) && !only_repeats {
         next.entry(AlterConfigs::AUTO_MIN_IN_SYNC).or_default().get_or_insert_with(|| "false".to_owned());
     }
+    // A request that changes nothing gets no records, and so needs no commit.
     let changed = next.into_iter().filter(|(key, value)| current.value(key) != value.as_deref());
     let changes: Vec<Record> = changed.map(|(key, value)| record(&wanted.resource, key, value)).collect();
     eligible_leaders::check_configs(image, &wanted.resource, &changes)?;
@@ -262,6 +268,7 @@ fn new_value(
     let parts = change.value.as_deref().unwrap_or_default();
     let list = || {
         let default = intent.rules.list_default(resource, &change.key).ok_or_else(|| not_a_list(resource, change))?;
+        // A list that isn't set starts from its default, not empty.
         Ok(current.unwrap_or(default).split(',').filter(|part| !part.is_empty()))
     };
     match change.operation {

@@ -67,6 +67,7 @@ impl Broker {
     /// Returns whether a replica in the log directory with this id works, as far as is known.
     pub fn has_online_dir(&self, id: Uuid) -> bool {
         match id {
+            // The directory isn't known yet, which must not keep the replica from leading (KIP-858).
             directory::MIGRATING | directory::UNASSIGNED => true,
             directory::LOST => false,
             _ => self.log_dirs.is_empty() || self.log_dirs.contains(&id),
@@ -85,9 +86,11 @@ impl Broker {
             BrokerRegistrationChangeRecord::UNFENCE => self.fenced = false,
             _ => {}
         }
+        // Only a new registration ends a controlled shutdown (KIP-841).
         if r.in_controlled_shutdown != 0 {
             self.in_controlled_shutdown = true;
         }
+        // An empty list means "unchanged" in this record (KIP-858).
         if !r.log_dirs.is_empty() {
             self.log_dirs.clone_from(&r.log_dirs);
         }

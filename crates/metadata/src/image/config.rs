@@ -63,6 +63,7 @@ impl NamedConfigs {
 pub(super) fn assign_in<K: Ord + Clone>(resources: &mut BTreeMap<K, Arc<Configs>>, key: &K, r: &ConfigRecord) {
     let configs = resources.entry(key.clone()).or_default();
     Arc::make_mut(configs).assign(r);
+    // A checkpoint has no record for such a resource, and must restore an equal image.
     if configs.is_empty() {
         resources.remove(key);
     }

@@ -118,6 +118,7 @@ impl ClientQuotas {
         }
         let Some(quotas) = self.0.get_mut(&owner) else { return };
         quotas.remove(&record.key);
+        // A checkpoint has no record for such an owner, and must restore an equal image.
         if quotas.is_empty() {
             self.0.remove(&owner);
         }

@@ -51,6 +51,7 @@ impl Image {
 }
 
 fn push_topic(records: &mut Vec<Record>, topic: &Topic) {
+    // The topic comes first: its configs and partitions can't be applied without it.
     records.push(TopicRecord { name: Arc::clone(&topic.name), topic_id: topic.id }.into());
     push_configs(records, &ConfigResource::Topic(Arc::clone(&topic.name)), &topic.configs);
     for (index, partition) in topic.partitions() {

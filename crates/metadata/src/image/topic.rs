@@ -134,6 +134,7 @@ impl Topic {
 
     /// Creates a partition, or replaces its state. The first one may share its lists with `others`.
     fn put(&mut self, r: &PartitionRecord, others: &[Partition]) -> Result<(), ApplyError> {
+        // The number of a partition is its place in the list, so a new one must follow the last.
         let at = usize::try_from(r.partition_id.0).ok().filter(|at| *at <= self.partitions.len());
         let at = at.ok_or(ApplyError::UnknownPartition(self.id, r.partition_id))?;
         let before = if at == 0 { others } else { &self.partitions[..at] };
@@ -282,6 +283,7 @@ impl Partition {
         if let Some(isr) = &r.isr {
             self.isr = shared(isr, [&self.replicas].into_iter());
         }
+        // The record has no epochs. Each node counts them, so all must follow Kafka's rule exactly.
         if r.leader != PartitionChangeRecord::SAME_LEADER {
             self.leader = some_broker(r.leader);
             self.leader_epoch = LeaderEpoch(self.leader_epoch.0.saturating_add(1));

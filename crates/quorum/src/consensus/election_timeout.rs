@@ -48,6 +48,7 @@ impl Quorum {
     /// asks for votes.
     pub fn shows_resignation(&self, message: &Message) -> bool {
         let (raft, message) = (&self.engine.raft, &message.inner);
+        // A pre-vote carries the term after its sender's, so a late one from before the election doesn't match.
         message.msg_type == MessageType::MsgRequestPreVote && message.from == raft.leader_id && message.term > raft.term
     }
 }

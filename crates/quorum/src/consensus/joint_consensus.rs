@@ -18,9 +18,11 @@ impl Quorum {
         if let Some(unknown) = promoted.iter().chain(demoted).find(|id| applied.members.find(**id).is_none()) {
             return Err(ChangeError::UnknownMember(*unknown));
         }
+        // The engine panics if it leads without being a voter.
         if demoted.contains(&MemberId::from(&*self.member)) {
             return Err(ChangeError::LeaderLeaves(self.member.node));
         }
+        // Kafka's tools could not tell two voters with one node id apart.
         if let Some(voter) = applied.voters().find(|voter| promoted.iter().any(|new| new.node == voter.node)) {
             return Err(ChangeError::NodeVotes(MemberId::from(&**voter)));
         }
@@ -44,6 +46,7 @@ impl Quorum {
     /// Proposes the second entry of an exchange if it is due, also of one that an earlier leader has begun. Returns
     /// whether it did.
     pub(crate) fn finish_exchange(&mut self) -> bool {
+        // The engine takes one change at a time, so the first entry must be applied before the second is proposed.
         let is_due = self.is_joint() && self.is_leader() && !self.engine.raft.has_pending_conf();
         is_due && self.engine.propose_conf_change(Vec::new(), change::leave_joint()).is_ok()
     }

@@ -14,6 +14,7 @@ use crate::storage::raft_log::Store;
 pub(crate) fn step(engine: &mut RawNode<Store>, message: Message, is_reported: &mut bool) -> raft::Result<()> {
     let last_index = engine.raft.raft_log.last_index();
     match message.msg_type {
+        // A leader's heartbeat commits only entries that this follower has acknowledged, so they are lost.
         MessageType::MsgHeartbeat if message.commit > last_index => {
             if !std::mem::replace(is_reported, true) {
                 tracing::warn!(
@@ -25,6 +26,7 @@ pub(crate) fn step(engine: &mut RawNode<Store>, message: Message, is_reported: &
             ask_again(engine, message)
         }
         MessageType::MsgAppendResponse if message.reject => {
+            // Before the engine sees the rejection, which it would ignore as outdated.
             forget_progress(engine, &message);
             engine.step(message)
         }
@@ -61,6 +63,7 @@ fn forget_progress(engine: &mut RawNode<Store>, rejection: &Message) {
         && is_current
         && rejection.reject_hint < progress.matched
     {
+        // The engine never lowers the acknowledged index by itself.
         progress.matched = 0;
         progress.become_probe();
         progress.next_idx = rejection.index + 1;

@@ -32,15 +32,18 @@ impl Quorum {
         if theirs.member(MemberId::from(&*self.member)).is_none() || (has_other_voters && theirs.votes_alone()) {
             return;
         }
+        // The voters have changed in an entry that this member lacks, so a majority by its own list proves nothing.
         if has_other_voters && theirs.standing.voters_since > self.applied().voters_since {
             self.hold_back(theirs.standing.voters_since);
         }
+        // Only applied entries are known to be committed.
         if theirs.standing.applied > self.applied().position.index {
             theirs.members().for_each(|member| self.adopt(member));
             self.awaited.note(theirs.standing.applied);
         }
         match self.address_of(MemberId::from(&theirs.own)) {
             Some(known) if is_same_place(known, &theirs.own) => self.presence.notice(MemberId::from(&theirs.own)),
+            // Only a starting process may claim a new address. One that was in the quorum before has been displaced.
             Some(_) if !theirs.standing.is_settled => self.consider(&theirs.own, theirs.has_vacated),
             _ => {}
         }
@@ -77,10 +80,12 @@ impl Quorum {
         if is_foreign || (is_of_candidate && inner.index < self.index_of_candidates()) {
             return Err(StepError::NoVoter(sender));
         }
+        // A deposed leader still sends with its old term, and gets none of a leader's trust.
         let leads = is_of_leader && inner.term >= self.engine.raft.term;
         if let Some(known) = self.address_of(sender) {
             if !is_same_place(known, message.from()) {
                 let is_listed = self.listed(sender).is_some_and(|listed| is_same_place(listed, message.from()));
+                // The member may return to its committed address, if the process at the newer one is silent.
                 let is_back = is_listed && self.presence.is_silent(sender);
                 if !leads && !is_back {
                     return Err(StepError::OtherAddress(sender));
@@ -91,6 +96,7 @@ impl Quorum {
         }
         if leads {
             self.presence.note_leader();
+            // Followers don't write to each other, so their silence means nothing while there is a leader.
             self.presence.begin_to_listen();
             self.is_addressed |= is_same_place(message.to(), &self.member);
         }
@@ -100,6 +106,7 @@ impl Quorum {
     /// Updates what depends on the role of this member, after a turn.
     pub(crate) fn note_role(&mut self) {
         let leads = self.engine.raft.state == StateRole::Leader;
+        // Other members write to a leader than to a follower, so silence counts from the change of the role.
         if leads != std::mem::replace(&mut self.has_led, leads) {
             self.presence.begin_to_listen();
         }
@@ -107,6 +114,7 @@ impl Quorum {
             self.presence.note_leader();
         }
         let is_listed = |listed: &Arc<Voter>| is_same_place(listed, &self.member);
+        // Both are needed: the committed list has this address, and the present leader uses it.
         self.is_settled |=
             (leads || self.is_addressed) && self.listed(MemberId::from(&*self.member)).is_some_and(is_listed);
     }
@@ -123,12 +131,14 @@ impl Quorum {
 
     /// Returns `member` with the endpoints at which this node reaches it; `None` if it is no member.
     pub(crate) fn address_of(&self, member: MemberId) -> Option<&Arc<Voter>> {
+        // An uncommitted address goes first: a member that nobody reaches can't help to commit its own move.
         self.presence.relocated(member).or_else(|| self.listed(member))
     }
 
     /// Returns whether this member is the only voter, by its own list.
     pub(crate) fn votes_alone(&self) -> bool {
         let conf_state = &self.applied().conf_state;
+        // During a joint consensus the outgoing voters still count.
         conf_state.voters == [self.engine.raft.id] && conf_state.voters_outgoing.is_empty()
     }
 

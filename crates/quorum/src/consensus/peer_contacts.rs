@@ -85,6 +85,7 @@ impl Presence {
     pub(crate) fn relocate(&mut self, member: Arc<Voter>) {
         let id = MemberId::from(&*member);
         self.notice(id);
+        // An answer from the old address doesn't prove that the member is reached at the new one.
         self.answered.remove(&id);
         self.moved.insert(id, member);
     }

@@ -133,6 +133,7 @@ impl Quorum {
         if number == self.engine.raft.id {
             return Some(self.applied().image.end().offset);
         }
+        // Only the leader knows how far the other members are.
         let progress = self.is_leader().then(|| self.engine.raft.prs().get(number))??;
         self.engine.store().end_offset_at(progress.matched)
     }
@@ -163,6 +164,7 @@ impl Quorum {
     /// Returns whether this member may make decisions for the cluster: it is the leader, and has applied all batches of earlier
     /// leaders to its cluster metadata.
     pub fn is_leader(&self) -> bool {
+        // A new leader knows what is committed only after an entry of its own term is (Raft, section 5.4.2).
         !self.failed && self.engine.raft.state == StateRole::Leader && self.engine.raft.apply_to_current_term()
     }
 
@@ -213,6 +215,7 @@ impl Quorum {
             return Err(ProposeError::NotLeader);
         }
         let term = self.engine.raft.term;
+        // Each batch is decided from the result of the one before. A proposal of an earlier term is applied or lost by now.
         if self.in_flight.is_some_and(|last| last.term == term && last.index > self.applied().position.index) {
             return Err(ProposeError::InFlight);
         }
@@ -221,6 +224,7 @@ impl Quorum {
         // A committed batch that cannot be applied would stop every member.
         self.applied().image.after(&batch)?;
         let bytes = batch.encode();
+        // Before the engine has the entry: a write that fails afterwards stops the member.
         self.journal.reserve(bytes.len() as u64 + TURN_BYTES_MAX).map_err(|error| match is_full(&error) {
             true => ProposeError::StorageFull,
             false => ProposeError::Io(error),
@@ -233,6 +237,7 @@ impl Quorum {
 
     /// Proposes to change the members of the quorum. Only the leader can do this.
     pub fn change(&mut self, change: &Change) -> Result<(), ChangeError> {
+        // One change at a time keeps a voter in common between any two majorities.
         self.check_ready_for_change()?;
         let member = change.member();
         let voter =
@@ -242,6 +247,7 @@ impl Quorum {
             (Change::Remove(_) | Change::Demote(_) | Change::Update(_), _) if !is_known => {
                 return Err(ChangeError::UnknownMember(member));
             }
+            // The engine panics if it leads without being a voter.
             (Change::Remove(_) | Change::Demote(_), _) if member.number() == self.engine.raft.id => {
                 return Err(ChangeError::LeaderLeaves(member.node));
             }
@@ -290,13 +296,16 @@ impl Quorum {
     /// Passes a message from another member to the Raft engine. Rejects messages to other members, and those that the engine cannot
     /// handle. [`Quorum::ready`] returns the responses.
     pub fn step(&mut self, message: Message) -> Result<(), StepError> {
+        // The number includes the directory id, so a node with a new disk never answers for its former self (KIP-853).
         if message.inner.to != self.engine.raft.id {
             return Err(StepError::NotForMe(message.to().into()));
         }
+        // All checks come before the engine sees the message, because its changes can't be taken back.
         self.check(&message.inner)?;
         self.admit(&message)?;
         self.make_room_for(&message.inner)?;
         let Message { sender, inner, .. } = message;
+        // A new member must answer the leader before its log names that member.
         self.senders.insert(inner.from, sender);
         lost_entries::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(StepError::Engine)
     }
@@ -305,6 +314,7 @@ impl Quorum {
     fn check(&self, message: &eraftpb::Message) -> Result<(), StepError> {
         let last_index = self.engine.raft.raft_log.last_index();
         match message.msg_type {
+            // Decoded on trial: an error during the installation would stop this member.
             MessageType::MsgSnapshot => drop(Applied::from_snapshot(message.get_snapshot())?),
             MessageType::MsgAppend => {
                 let follows = |(index, entry): (u64, &Entry)| message.index.checked_add(index) == Some(entry.index);
@@ -334,6 +344,7 @@ impl Quorum {
             return Ok(());
         }
         let bytes = message.entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES_MAX).sum::<u64>();
+        // The entries of all messages since the last turn go into the journal together.
         self.journal.reserve(self.received_bytes + bytes + TURN_BYTES_MAX).map_err(storage_full)?;
         self.received_bytes += bytes;
         Ok(())
@@ -360,15 +371,18 @@ impl Quorum {
         }
         let mut progress = Progress::default();
         let result = self.run(&mut progress);
+        // The engine may now count on data that the disk lacks, so the member must not answer again.
         self.failed = result.is_err();
         result.map(|()| progress)
     }
 
     fn run(&mut self, progress: &mut Progress) -> Result<(), QuorumError> {
+        // Applying entries can make more work, such as the second entry of a joint consensus.
         while self.engine.has_ready() || self.finish_exchange() {
             self.turn(progress)?;
         }
         self.note_role();
+        // Only now: the turns above needed the senders to address the responses.
         self.senders.clear();
         self.received_bytes = 0;
         Ok(())
@@ -376,15 +390,18 @@ impl Quorum {
 
     fn turn(&mut self, progress: &mut Progress) -> Result<(), QuorumError> {
         let mut ready = self.engine.ready();
+        // Terms, votes and entries are durable before any message mentions them (Raft, figure 2).
         progress.installed_snapshot |= self.persist(&ready)?;
         self.send(progress, ready.take_messages());
         self.send(progress, ready.take_persisted_messages());
         let committed = ready.take_committed_entries();
+        // The engine now counts the entries as stored here. A sole voter commits them by that, in the same turn.
         let mut light = self.engine.advance_append(ready);
         self.send(progress, light.take_messages());
         for entry in committed.into_iter().chain(light.take_committed_entries()) {
             progress.committed.extend(self.apply(&entry)?);
         }
+        // After the entries are applied: the engine takes no change of the members while an earlier one is not.
         self.engine.advance_apply();
         Ok(())
     }
@@ -399,11 +416,13 @@ impl Quorum {
             return Ok(true);
         }
         let entries = ready.entries().clone();
+        // A new commit index alone needs no sync.
         if ready.must_sync() {
             // With the commit index, a restarted node has the users that it needs to let its leader in.
             let hard_state = Some(self.engine.raft.hard_state());
             self.journal.append(&Update { hard_state, entries: entries.clone() })?;
         }
+        // The engine takes everything in the store for durable, so the journal comes first.
         let store = self.engine.mut_store();
         store.append(&entries);
         store.hard_state = hard_state.unwrap_or_else(|| store.hard_state.clone());
@@ -419,7 +438,9 @@ impl Quorum {
         entries: &[Entry],
     ) -> Result<(), QuorumError> {
         let applied = Applied::from_snapshot(snapshot)?;
+        // The state file comes first: a new journal beside the old state would lack the entries in between.
         state_file::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
+        // The snapshot brings a newer list of members than the one that these addresses corrected.
         self.presence.forget_addresses();
         let store = self.engine.mut_store();
         store.install(applied);
@@ -452,6 +473,7 @@ impl Quorum {
     }
 
     fn try_compact(&mut self) -> Result<(), QuorumError> {
+        // The state is durable before the journal loses the entries that it includes.
         match state_file::write(&self.disk, &self.state_path, (&*self.member).into(), self.applied()) {
             // A journal above its size limit does no harm. The caller tries again.
             Err(error) if error.is_storage_full() => {
@@ -466,6 +488,7 @@ impl Quorum {
 
     fn restart_journal(&mut self) -> Result<(), QuorumError> {
         let store = self.engine.store();
+        // The vote and the unapplied entries stay: other members may count on both.
         let first = Update { hard_state: Some(store.hard_state.clone()), entries: store.unapplied().to_vec() };
         self.journal.restart(&first)
     }
@@ -485,6 +508,7 @@ impl Quorum {
 
     fn apply_batch(&mut self, entry: &Entry) -> Result<Committed, QuorumError> {
         let batch = Batch::decode(&entry.data)?;
+        // A batch that was decided from an outdated image doesn't count. All members skip it alike.
         let next = self.applied().image.after(&batch)?;
         let (end, applied) = (batch.end(), next.is_some());
         if let Some(next) = next {
@@ -512,6 +536,7 @@ impl Quorum {
             self.engine.raft.become_follower(term, raft::INVALID_ID);
         }
         let conf_state = self.engine.apply_conf_change(&change.engine)?;
+        // The committed address counts from now on.
         change.member.iter().for_each(|member| self.presence.forget_address(member.into()));
         let applied = &mut self.engine.mut_store().applied;
         applied.change_members(entry.index, conf_state, change.member);
@@ -521,6 +546,7 @@ impl Quorum {
 
     fn send(&self, progress: &mut Progress, messages: Vec<eraftpb::Message>) {
         for inner in messages {
+            // The engine can't be kept from campaigning, so its requests for votes are dropped instead.
             if matches!(inner.msg_type, MessageType::MsgRequestPreVote | MessageType::MsgRequestVote)
                 && self.is_held_back()
             {

@@ -40,6 +40,7 @@ impl Change {
     pub(crate) fn to_engine(&self, votes: bool) -> ConfChangeV2 {
         let (change_type, member) = match self {
             Change::Update(member) if votes => (ConfChangeType::AddNode, Some(member)),
+            // The engine demotes a voter that is added as a learner.
             Change::AddLearner(member) | Change::Demote(member) | Change::Update(member) => {
                 (ConfChangeType::AddLearnerNode, Some(member))
             }
@@ -70,6 +71,7 @@ fn single(change_type: ConfChangeType, member: MemberId) -> ConfChangeSingle {
 
 fn engine_change(changes: Vec<ConfChangeSingle>, member: Option<&Voter>) -> ConfChangeV2 {
     let mut w = Writer::new();
+    // The engine knows members only by number. The ids and endpoints travel in the context of the entry.
     w.option(member, member::put_member);
     ConfChangeV2 { changes: changes.into(), context: w.into_bytes().into(), ..ConfChangeV2::default() }
 }

@@ -29,6 +29,7 @@ impl MemberId {
     pub(crate) fn number(self) -> u64 {
         let bytes = self.node.0.to_be_bytes().into_iter().chain(self.directory.0);
         let mixed = bytes.fold(0, |sum, byte| mix(sum ^ u64::from(byte)));
+        // The engine takes 0 for "no node".
         mixed.max(1)
     }
 }
@@ -102,6 +103,7 @@ impl Members {
     /// Removes the members that `conf_state` no longer names.
     pub(crate) fn retain(&mut self, conf_state: &ConfState) {
         let ConfState { voters, learners, voters_outgoing, learners_next, .. } = conf_state;
+        // Outgoing voters and future learners still get messages during a joint consensus.
         let present = [voters, learners, voters_outgoing, learners_next];
         self.0.retain(|_, member| present.iter().any(|numbers| numbers.contains(&member.number)));
     }

@@ -62,6 +62,7 @@ impl Roster {
         if planted::is(Bug::OwnVotersAreTrusted) || planted::is(Bug::CopiesAreTaken) {
             return Verdict::Current;
         }
+        // The first directory id is compared, because a recovery gives one of the two another id in the quorum.
         if theirs.own.node == self.own.node && theirs.first_directory == self.first_directory {
             return if self.is_copy_of(theirs) { Verdict::Copy } else { Verdict::Current };
         }
@@ -72,6 +73,7 @@ impl Roster {
                 (theirs.standing.is_active || is_replaced) && !self.has_outlived(theirs) && self.is_left_behind(theirs);
             return if is_forgotten { Verdict::Forgotten } else { Verdict::Current };
         };
+        // Only an active leader that is ahead of this node knows the addresses that count.
         let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;
         // A backup from before a move is at an address that its own list has, and that the leader is about to commit.
         let is_here = |moved: &Voter| MemberId::from(moved) == self.id() && is_same_place(moved, &self.own);
@@ -130,6 +132,7 @@ impl Roster {
 
     /// Returns whether this node has to give way to `twin`, which has the same directory.
     fn is_copy_of(&self, twin: &Roster) -> bool {
+        // The process in the quorum wins. Between two starting ones, the one at the listed address does.
         let has_better_right =
             twin.standing.is_settled || (twin.former_self().is_none() && self.former_self().is_some());
         !is_same_place(&self.own, &twin.own) && !self.standing.is_settled && has_better_right
@@ -163,6 +166,7 @@ impl Roster {
     /// has elected itself lacks this node, too.
     fn is_left_behind(&self, theirs: &Roster) -> bool {
         let has_older_voters = self.has_older_voters_than(theirs);
+        // A node in a working quorum doesn't give way to a sole voter, unless an operator has recovered that one.
         if self.standing.has_leader && !self.votes_alone() {
             return has_older_voters && (theirs.voters.len() > 1 || theirs.is_renewed());
         }

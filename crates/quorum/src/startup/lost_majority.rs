@@ -45,6 +45,7 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, Re
     let Stored { identity, mut applied, hard_state, entries } = files.read()?;
     let before = applied.position.index;
     let mut unconfirmed = 0;
+    // Uncommitted entries count too: the lost majority may have committed them.
     for entry in &entries {
         let counts = apply(&mut applied, entry).map_err(OpenError::Quorum)?;
         unconfirmed += usize::from(counts && entry.index > hard_state.commit.max(before));
@@ -62,11 +63,13 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, Re
         return Err(RecoverError::SoleVoter(identity.node));
     }
     let own = applied.members.get(identity.number()).map(|own| Voter::clone(own)).unwrap_or_default();
+    // The new directory id makes this another member, so the old quorum's messages aren't for it.
     let member = Voter { node: identity.node, directory, ..own };
     let position = Position { index: applied.position.index, term: hard_state.term + TERM_STEP };
     let image = corrected(&applied.image, state_file::epoch(position.term)).map_err(OpenError::Quorum)?;
     let (end, cluster) = (image.end(), image.cluster_id());
     let applied = sole_voter(&member, position, image, applied.removed);
+    // The journal stays. The next start drops its entries, and raises its term to that of the state.
     state_file::write(disk, &files.state, (&member).into(), &applied).map_err(OpenError::Quorum)?;
     Ok(Recovered { node: identity.node, end, cluster, lost, unconfirmed })
 }
@@ -84,6 +87,7 @@ fn corrected(image: &Image, epoch: LeaderEpoch) -> Result<Image, QuorumError> {
 /// The journal is replaced first. A crash in between leaves the old member, without the end of its log.
 pub fn begin_anew(disk: &Disk, dir: &Path, node: BrokerId, directory: Uuid) -> Result<(), OpenError> {
     let files = Files::new(disk, dir);
+    // Both copies are durable before either file is replaced.
     for path in [&files.journal, &files.state] {
         keep_copy(disk, path).map_err(|source| OpenError::Io { path: path.clone(), source })?;
     }

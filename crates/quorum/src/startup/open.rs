@@ -79,6 +79,7 @@ impl Quorum {
         let (guard, has_state) = (format1::guard(disk, dir)?, files.exists(&files.state)?);
         let is_guarded = matches!(guard, Guard::InPlace);
         match guard {
+            // Without the guard the old files count, even if an interrupted conversion has left new ones.
             Guard::Format1(old) => files.convert(*old, options)?,
             Guard::Missing if !has_state => files.create(options, new_id)?,
             Guard::InPlace | Guard::Missing => {}
@@ -91,6 +92,7 @@ impl Quorum {
         let mut quorum = files.open(options)?;
         // Applies the committed changes of the members. The state file may lack them, and name only this node.
         quorum.ready()?;
+        // A sole voter needs no election timeout, and has applied everything before the node serves.
         if quorum.votes_alone() {
             quorum.campaign()?;
             quorum.ready()?;
@@ -115,6 +117,7 @@ impl Quorum {
         let mut unfinished = dir.to_owned();
         unfinished.as_mut_os_string().push(".tmp");
         let io = |source| io_error(dir, source);
+        // The rest of an attempt that a crash has interrupted.
         if disk.exists(&unfinished).map_err(io)? {
             disk.remove_dir_all(&unfinished).map_err(io)?;
         }
@@ -124,6 +127,7 @@ impl Quorum {
         let term = u64::try_from(epoch.0).unwrap_or_default().max(FIRST.term);
         let applied = sole_voter(&member, Position { term, ..FIRST }, image, Removed::default());
         Files::new(disk, &unfinished).write(&member, HardState::default(), &applied)?;
+        // The files are durable before the directory gets its name.
         disk.rename(&unfinished, dir).map_err(io)?;
         dir.parent().map_or(Ok(()), |parent| disk.sync_dir(parent)).map_err(io)
     }
@@ -174,6 +178,7 @@ impl Files<'_> {
         }
         let dir = self.dir;
         self.disk.create_dir_all(dir).map_err(|source| io_error(dir, source))?;
+        // A power failure must not take the directory away, with the votes in it.
         if let Some(parent) = dir.parent().filter(|parent| !parent.as_os_str().is_empty()) {
             self.disk.sync_dir(parent).map_err(|source| io_error(parent, source))?;
         }
@@ -208,6 +213,7 @@ impl Files<'_> {
     /// Writes the files of a member whose log has no entries after `applied`.
     pub(crate) fn write(&self, member: &Voter, hard_state: HardState, applied: &Applied) -> Result<(), QuorumError> {
         let hard_state = Some(raised(hard_state, applied.position));
+        // The journal comes first: a start takes the state file as the sign that both exist.
         journal::write(self.disk, &self.journal, &Update { hard_state, entries: Vec::new() })?;
         state_file::write(self.disk, &self.state, member.into(), applied)
     }
@@ -226,11 +232,13 @@ impl Files<'_> {
 
     fn open(&self, options: &Options) -> Result<Quorum, OpenError> {
         let Stored { identity, applied, hard_state, entries } = self.read()?;
+        // A node with the votes of another one could vote twice in one term.
         if identity.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: identity.node });
         }
         let first = Update { hard_state: Some(hard_state.clone()), entries: entries.clone() };
+        // Before the engine starts: what was read may lie only in the page cache, and must be durable before it is acknowledged.
         let journal = Journal::reopen(self.disk, &self.journal, &first)?;
         let config = engine_config(identity, applied.position);
         let store = Store::new(applied, hard_state, entries);
@@ -262,11 +270,13 @@ impl Files<'_> {
     pub(crate) fn read_journal(&self, state: Position) -> Result<(HardState, Vec<Entry>), OpenError> {
         let Update { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
         let hard_state = hard_state.ok_or_else(|| damaged(&self.journal, "it has no hard state"))?;
+        // A crash between the state file and the new journal leaves entries that the state includes.
         entries.retain(|entry| entry.index > state.index);
         if entries.first().is_some_and(|first| first.index != state.index + 1) {
             return Err(damaged(&self.journal, "entries are missing after the state"));
         }
         let mut hard_state = raised(hard_state, state);
+        // The engine panics at a commit index after the end of its log.
         hard_state.commit = hard_state.commit.min(state.index + entries.len() as u64);
         Ok((hard_state, entries))
     }
@@ -308,6 +318,7 @@ pub(crate) fn sole_voter(member: &Voter, position: Position, image: Image, remov
 fn raised(mut hard_state: HardState, state: Position) -> HardState {
     if hard_state.term < state.term {
         hard_state.term = state.term;
+        // A vote belongs to the term in which it was cast.
         hard_state.vote = raft::INVALID_ID;
     }
     hard_state.commit = hard_state.commit.max(state.index);
@@ -322,7 +333,9 @@ fn engine_config(member: MemberId, applied: Position) -> raft::Config {
         applied: applied.index,
         max_size_per_msg: 1 << 20,
         max_inflight_msgs: 64,
+        // A leader that is cut off from the majority steps down, instead of answering from outdated metadata.
         check_quorum: true,
+        // A member that returns from a cut of the network doesn't raise the term and depose the leader.
         pre_vote: true,
         ..raft::Config::default()
     }

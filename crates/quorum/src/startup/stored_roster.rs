@@ -26,6 +26,7 @@ impl Roster {
         let (identity, mut applied) = state_file::read_members(disk, &files.state).ok()?;
         let (hard_state, entries) = files.read_journal(applied.position).ok()?;
         let stored = applied.position.index + entries.len() as u64;
+        // A member makes its commit index durable before it applies a change, so no applied change is missed.
         let committed = entries.iter().filter(|entry| entry.index <= hard_state.commit);
         for entry in committed.filter(|entry| entry.entry_type != EntryType::EntryNormal) {
             let change = change::Committed::decode(entry).ok()?;

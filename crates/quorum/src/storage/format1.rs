@@ -71,6 +71,7 @@ pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<Guard, OpenError> {
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged(&path, "its checksum is wrong"))?;
     let snapshot =
         Snapshot::decode(body).map_err(|error| OpenError::Decode { path: path.clone(), source: error.into() })?;
+    // The guard has the magic number and the frame of a real snapshot. Only its content tells them apart.
     if snapshot.state.starts_with(&GUARD_STATE) {
         return Ok(Guard::InPlace);
     }
@@ -78,6 +79,7 @@ pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<Guard, OpenError> {
         return Err(damaged(&log, "it is missing"));
     }
     let entries = journal::read(disk, &log)?;
+    // The log may still have entries that the snapshot includes. The others must follow it without a gap.
     let next = entries.entries.iter().map(|entry| entry.index).find(|index| *index > snapshot.position.index);
     if next.is_some_and(|next| next != snapshot.position.index + 1) {
         return Err(damaged(&log, "entries are missing after the snapshot"));
@@ -125,6 +127,7 @@ impl Snapshot<'_> {
         // The epochs of brokers are indexes of the old log, and must be below the end of the new one.
         let offset = i64::try_from(position.index).map_err(|_| DecodeError::IntegerTooLarge)? + 1;
         let image = image.convert(LogEnd { offset: Offset(offset), epoch: epoch(position.term) })?;
+        // The vote names the node by its number in format 1, which no member has any more.
         let hard_state = HardState { vote: raft::INVALID_ID, ..log.hard_state.unwrap_or_default() };
         Ok(State { node: self.node, directory: self.directory, position, hard_state, image, removed })
     }
@@ -135,6 +138,7 @@ pub(crate) fn release_reserve(disk: &Disk, dir: &Path) -> Result<(), QuorumError
     let path = dir.join(LOG);
     let release = || {
         let log = disk.open(&path, Open::ReadWrite)?;
+        // Setting the present length frees the blocks after the end, and changes no byte.
         log.set_len(log.len()?)
     };
     release().map_err(|source| QuorumError::Io { path: path.clone(), source })
@@ -146,6 +150,7 @@ pub(crate) fn write_guard(disk: &Disk, dir: &Path, member: MemberId) -> Result<(
         let path = dir.join(name);
         disk.write_atomic(&path, bytes).map_err(|source| QuorumError::Io { path, source })
     };
+    // The log comes first: old versions would report a snapshot without one as damage.
     let log = dir.join(LOG);
     if !disk.exists(&log).map_err(|source| QuorumError::Io { path: log, source })? {
         write(LOG, &[])?;

@@ -49,6 +49,7 @@ const ROOM_AHEAD_BYTES: u64 = 1 << 20;
 impl Journal {
     /// Replaces the journal file durably by one that contains only the update `first`.
     pub(crate) fn rewrite(disk: &Disk, path: &Path, first: &Update) -> Result<Journal, QuorumError> {
+        // The file is replaced as a whole, so a crash leaves the old or the new journal.
         let len = write(disk, path, first)?;
         let file =
             disk.open(path, Open::ReadWrite).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
@@ -76,6 +77,7 @@ impl Journal {
     /// interrupted write stays at the end: truncating the file would free the reserved space. The next frame overwrites it.
     fn write_in_place(disk: &Disk, path: &Path, commit: u64) -> io::Result<Journal> {
         let bytes = disk.read(path)?;
+        // Only whole frames are written again. They keep their bytes, so a crash in between damages nothing.
         let payloads = frame::scan(&bytes).map_err(io::Error::other)?;
         let whole = frame::total_len(&payloads);
         let file = disk.open(path, Open::ReadWrite)?;
@@ -91,10 +93,12 @@ impl Journal {
     /// # Errors
     /// `StorageFull` if the disk has no space for `bytes`; the file is unchanged.
     pub(crate) fn reserve(&mut self, bytes: u64) -> io::Result<()> {
+        // Half of the extra may be used up first, so that few calls need a system call.
         if self.len + bytes + ROOM_AHEAD_BYTES / 2 <= self.allocated {
             return Ok(());
         }
         match self.allocate(bytes + ROOM_AHEAD_BYTES) {
+            // The disk is full. The extra of earlier calls exists for this case.
             Err(_) if self.len + bytes <= self.allocated => Ok(()),
             Err(_) => self.allocate(bytes),
             Ok(()) => Ok(()),
@@ -114,10 +118,12 @@ impl Journal {
     /// Appends an update to the journal and syncs the file. After an error nothing may be appended any more.
     pub(crate) fn append(&mut self, update: &Update) -> Result<(), QuorumError> {
         let bytes = frame::encode(self.next_sequence, &update.encode());
+        // One sync for each frame: a start can then take an invalid frame before a valid one for damage.
         self.file
             .write_all_at(&bytes, self.len)
             .and_then(|()| self.file.sync_data())
             .map_err(|source| QuorumError::Io { path: self.path.clone(), source })?;
+        // Only a durable frame counts. After an error the caller stops, because a failed sync can't be repeated safely.
         self.len += bytes.len() as u64;
         self.next_sequence += 1;
         self.commit = self.commit.max(update.commit());
@@ -186,6 +192,7 @@ impl Update {
         let place = entry.index.checked_sub(first).and_then(|place| usize::try_from(place).ok());
         match place.filter(|place| *place <= self.entries.len()) {
             Some(place) => {
+                // A later leader has replaced the entries from this index on (Raft, section 5.3).
                 self.entries.truncate(place);
                 self.entries.push(entry);
                 true
@@ -208,6 +215,7 @@ pub(crate) fn read(disk: &Disk, path: &Path) -> Result<Update, OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let payloads = frame::scan(&bytes).map_err(|e| damaged(e.to_string()))?;
+    // Dropping the rest is safe: no message acknowledges a frame before its sync has returned.
     let cut = bytes.len() - frame::total_len(&payloads);
     if cut > 0 {
         tracing::warn!("{} ends with {cut} bytes of an interrupted write; they are ignored", path.display());

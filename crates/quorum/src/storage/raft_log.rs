@@ -38,6 +38,7 @@ impl Store {
     /// Stores log entries at their indexes, and removes all entries after them.
     pub(crate) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
+        // A new leader replaces the uncommitted entries that conflict with its own (Raft, section 5.3).
         self.entries.truncate(self.place(first.index));
         self.entries.extend_from_slice(entries);
     }
@@ -70,6 +71,7 @@ impl Store {
         let kept = self.place(self.applied.position.index + 1);
         self.entries.drain(..kept);
         self.batches.clear();
+        // The term of the last removed entry stays known: the next append is checked against it.
         self.start = self.applied.position;
     }
 
@@ -108,6 +110,7 @@ impl Storage for Store {
         max_size: impl Into<Option<u64>>,
         _context: GetEntriesContext,
     ) -> raft::Result<Vec<Entry>> {
+        // This error makes the engine send a snapshot instead.
         if low <= self.start.index {
             return Err(StorageError::Compacted.into());
         }

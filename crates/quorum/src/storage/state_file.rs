@@ -79,11 +79,13 @@ impl Applied {
     /// `member`.
     pub(crate) fn change_members(&mut self, index: u64, conf_state: ConfState, member: Option<Voter>) {
         let (old, new) = (&self.conf_state.voters, &conf_state.voters);
+        // New learners and addresses don't change who can elect a leader.
         if old.len() != new.len() || old.iter().any(|voter| !new.contains(voter)) {
             self.voters_since = index;
         }
         self.conf_state = conf_state;
         member.into_iter().for_each(|member| self.members.put(member));
+        // After the addition, so that the members and the engine's numbers agree.
         self.members.retain(&self.conf_state);
     }
 
@@ -99,6 +101,7 @@ impl Applied {
         w.i32(end.epoch.0);
         // Nobody reads the time of this checkpoint. A constant keeps the bytes equal on all members.
         w.bytes(&checkpoint::encode(&self.image, &voters, 0));
+        // Last, because a reader knows that there are none only by the end of the bytes.
         self.removed.encode(&mut w);
         w.into_bytes()
     }

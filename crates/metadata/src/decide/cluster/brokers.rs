@@ -108,6 +108,7 @@ pub(crate) fn register(
     };
     match image.broker(intent.id).filter(|known| known.incarnation == intent.incarnation) {
         Some(known) => {
+            // The process repeats a request whose response was lost, so it keeps its epoch and its state.
             (record.broker_epoch, record.fenced) = (known.epoch, known.fenced);
             record.in_controlled_shutdown = known.in_controlled_shutdown;
             record.cordoned_log_dirs.clone_from(&known.cordoned_log_dirs);
@@ -117,10 +118,12 @@ pub(crate) fn register(
         }
         None => {
             let reply = BrokerEpoch(record.broker_epoch);
+            // In the same batch, so that no partition has a second replica before the feature is on.
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
             let rules = Rules::new(image, defaults);
             let restart = image.broker(intent.id).map(|known| restart(known, intent));
+            // A broker that was never registered has no records to lose.
             let restart = restart.unwrap_or(Restart { is_clean: true, ..Restart::default() });
             records.extend(elections::after_restart(rules, image, intent.id, restart));
             Ok(Decision { records, reply })
@@ -131,6 +134,7 @@ pub(crate) fn register(
 fn restart(known: &Broker, intent: &RegisterBroker) -> Restart {
     let kept = known.log_dirs.iter().filter(|dir| intent.log_dirs.contains(dir)).count();
     Restart {
+        // Only a clean stop stores the epoch. After a crash the unflushed records may be gone (KIP-966).
         is_clean: known.epoch == intent.previous_epoch,
         is_continued: known.epoch == intent.continued_epoch && kept == known.log_dirs.len(),
         is_emptied: kept == 0 && !known.log_dirs.is_empty(),
@@ -147,6 +151,7 @@ fn check_identity(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     // A process that stopped in order has left its epoch behind.
     let is_gone = |known: &Broker| intent.previous_is_gone || intent.previous_epoch == known.epoch;
     match image.broker(intent.id) {
+        // Two running processes with one id would take the registration from each other (KIP-631).
         Some(known) if known.incarnation != intent.incarnation && !is_gone(known) => {
             Err(Refusal::DuplicateBrokerRegistration(intent.id))
         }
@@ -172,6 +177,7 @@ fn check_log_dirs(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     if distinct.len() != intent.log_dirs.len() {
         return refuse("Duplicate directory ID in request");
     }
+    // A directory id that another broker has shows a copied data directory.
     for other in image.brokers().filter(|other| other.id != intent.id) {
         if let Some(dir) = other.log_dirs.iter().find(|dir| distinct.contains(dir)) {
             return refuse(&format!("Broker {} is already registered with directory {dir}", other.id));
@@ -214,6 +220,7 @@ pub(crate) fn unfence(
     let mut records = Vec::new();
     if broker.fenced {
         records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::UNFENCE));
+        // In the same batch, so that its partitions don't wait for another decision.
         records.extend(elections::after_unfencing(Rules::new(image, defaults), image, intent.id));
     }
     Ok(Decision { records, reply: () })
@@ -226,6 +233,7 @@ pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBro
     let mut records = Vec::new();
     if !broker.fenced {
         records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::FENCE));
+        // In the same batch, so that no image has a fenced broker as a leader.
         records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
     }
     Ok(Decision { records, reply: () })
@@ -243,6 +251,7 @@ pub(crate) fn shut_down(
     if !broker.in_controlled_shutdown {
         records.push(change(broker, |change| change.in_controlled_shutdown = 1));
     }
+    // The broker stays unfenced, so that clients can reach it until they know the new leaders.
     records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
     Ok(Decision { records, reply: () })
 }

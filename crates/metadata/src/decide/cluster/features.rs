@@ -69,6 +69,7 @@ pub(crate) fn decide(
             let FeatureUpdate { name, level, .. } = update;
             Refusal::InvalidUpdateVersion(format!("Invalid update version {level} for feature {name}. {reason}"))
         })?;
+        // The records that a level needs come before the level, in one batch.
         if update.level != current {
             match update.level {
                 _ if update.name != ELR_FEATURE => {}

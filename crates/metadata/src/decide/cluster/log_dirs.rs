@@ -76,6 +76,7 @@ fn assign_one(
     }
     let known = KnownPartition { topic, index, partition };
     let wanted = || Wanted { directory: Some((broker.id, directory)), ..Wanted::present(partition) };
+    // A replica that is reported in a failed directory must not stay the leader if another one can lead.
     let change = match broker.has_online_dir(directory) {
         true => rules.change(known, wanted()),
         false => replacement(rules, known, broker.id, wanted()).or_else(|| rules.change(known, wanted())),
@@ -118,6 +119,7 @@ pub(crate) fn report(
     {
         records.push(brokers::change(broker, |change| change.cordoned_log_dirs = Some(cordoned.clone())));
     }
+    // Checked with each report, because a follower may have caught up since the last one.
     if !intent.offline.is_empty() {
         let rules = Rules::new(image, defaults);
         let is_hit = |id: Uuid| has_none_left || intent.offline.contains(&id);

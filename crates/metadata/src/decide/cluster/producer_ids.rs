@@ -33,6 +33,7 @@ pub(crate) fn decide(image: &Image, intent: &AllocateProducerIds) -> Result<Deci
     let block = ProducerIdBlock { first: image.next_producer_id(), len: PRODUCER_ID_BLOCK_LEN };
     let next = block.first.0.checked_add(i64::from(block.len)).ok_or(Refusal::ProducerIdsExhausted)?;
     let AllocateProducerIds { broker: broker_id, broker_epoch } = *intent;
+    // The broker gets the block only when this is committed, so no later controller gives it out again (KIP-730).
     let record = ProducerIdsRecord { broker_id, broker_epoch, next_producer_id: ProducerId(next) };
     Ok(Decision { records: vec![record.into()], reply: block })
 }

@@ -68,6 +68,7 @@ pub(crate) fn decide(
     let rules = Rules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
     let alter = |wanted: &PartitionAlteration| {
+        // Both entries would pass the check of the partition epoch, because both are decided from one image.
         if !seen.insert((wanted.topic_id, wanted.index)) {
             return Err(Refusal::InvalidRequest("each partition must appear at most once".into()));
         }
@@ -95,6 +96,7 @@ fn alter(
     let wanted = Wanted { isr, leader_recovery_state, ..Wanted::present(partition) };
     let record = rules.change(KnownPartition { topic, index, partition }, wanted);
     let next = record.as_ref().map_or_else(|| partition.clone(), |record| partition.after(record));
+    // The record is committed all the same. The error tells the sender that it leads no more.
     let result = match next.leader == Some(broker) {
         false => Err(Refusal::NewLeaderElected),
         true => Ok(AlteredPartition {
@@ -110,6 +112,7 @@ fn alter(
 
 /// Checks a proposal in the order of Apache Kafka, so that leaders get the errors that they expect.
 fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &PartitionAlteration) -> Result<(), Refusal> {
+    // The broker has newer metadata than this controller, which has probably been deposed.
     if wanted.leader_epoch > partition.leader_epoch || wanted.partition_epoch > partition.partition_epoch {
         return Err(Refusal::ControllerIsBehind);
     }
@@ -117,12 +120,14 @@ fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &Partit
     if is_former && planted::is(Bug::FormerLeadersAlter) {
         return check_members(image, partition, wanted);
     }
+    // A deposed leader knows nothing of the records that its successor has committed.
     if is_former {
         return Err(Refusal::FencedLeaderEpoch);
     }
     if partition.leader != Some(broker) {
         return invalid("only the leader of a partition may change its in-sync replicas");
     }
+    // The proposal could undo a change that the leader hasn't seen, such as the removal of a fenced replica (KIP-497).
     if wanted.partition_epoch < partition.partition_epoch && !planted::is(Bug::OutdatedAlterationsCount) {
         let (given, current) = (wanted.partition_epoch, partition.partition_epoch);
         return Err(Refusal::InvalidUpdateVersion(format!("the partition epoch is {current}, not {given}")));
@@ -160,6 +165,7 @@ fn check_members(image: &Image, partition: &Partition, wanted: &PartitionAlterat
 /// unless that is unknown (-1).
 fn is_eligible(image: &Image, id: BrokerId, epoch: i64) -> bool {
     image.broker(id).is_some_and(|broker| {
+        // A broker that has restarted since its fetch may have lost the records that the leader saw there (KIP-903).
         let is_same_process = epoch == -1 || broker.epoch == epoch || planted::is(Bug::RestartedBrokersJoin);
         (broker.is_active() || planted::is(Bug::FencedBrokersJoin)) && is_same_process
     })

@@ -116,7 +116,9 @@ fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, intent: &ElectLeaders) ->
         accepts_loss: election_type == ElectionType::Unclean,
         ..Wanted::present(partition)
     };
+    // A change that elects nobody, or keeps the leader, has a negative id there.
     let elected = rules.change(known, wanted).filter(|record| record.leader.0 >= 0);
+    // Where logs are compared, the rules elect nobody outside the in-sync replicas. The reported logs decide.
     let best =
         || unclean_recovery::elect_best(rules, known, &intent.logs).filter(|_| election_type == ElectionType::Unclean);
     elected.or_else(best).map(Record::from).ok_or(refusal)
@@ -145,6 +147,7 @@ fn has_preferred_leader(known: KnownPartition<'_>) -> bool {
 /// Returns the records that change partitions when broker `gone` is fenced or about to stop. The broker leaves the in-sync replicas,
 /// and other brokers take over the partitions that it led.
 pub(crate) fn after_fencing<'a>(rules: Rules<'a>, image: &'a Image, gone: BrokerId) -> impl Iterator<Item = Record> {
+    // The image still shows the broker as active, because the record that says otherwise is in this batch.
     let rules = rules.without(gone);
     partitions(image).filter(move |known| serves(known, gone)).filter_map(move |known| {
         let isr = without(&known.partition.isr, &[gone]);
@@ -172,6 +175,7 @@ pub(crate) fn after_restart<'a>(
     restart: Restart,
 ) -> impl Iterator<Item = Record> {
     let rules = rules.without(broker);
+    // Eligible leaders are affected too, although they aren't in sync (KIP-966).
     let is_hit = move |known: &KnownPartition<'_>| serves(known, broker) || known.partition.had_all_records(broker);
     partitions(image).filter(is_hit).filter_map(move |known| {
         let only_if = |is_so: bool| is_so.then_some(broker);
@@ -188,6 +192,7 @@ pub(crate) fn after_restart<'a>(
 
 /// Returns the records that elect leaders of partitions without one, after broker `back` has been unfenced.
 pub(crate) fn after_unfencing<'a>(rules: Rules<'a>, image: &'a Image, back: BrokerId) -> impl Iterator<Item = Record> {
+    // The image still shows the broker as fenced, because the record that unfences it is in this batch.
     let rules = rules.with(back);
     let lacks_leader = |known: &KnownPartition<'_>| known.partition.leader.is_none();
     partitions(image).filter(lacks_leader).filter_map(move |known| {

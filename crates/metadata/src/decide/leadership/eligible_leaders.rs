@@ -39,6 +39,7 @@ pub(crate) fn common_min_in_sync(image: &Image, defaults: &ReplicaDefaults) -> V
         .brokers()
         .map(|broker| broker.id)
         .filter(|id| image.broker_configs(*id).is_some_and(|configs| configs.value(MIN_IN_SYNC).is_some()));
+    // With a value of its own, a leader could commit records while the controller takes that for impossible.
     let of_one = of_one.map(|id| ConfigRecord::new(&ConfigResource::Broker(id), MIN_IN_SYNC, None));
     let common = common.map(|value| ConfigRecord::new(&all, MIN_IN_SYNC, Some(value.into())));
     common.into_iter().chain(of_one).map(Record::from).collect()
@@ -105,6 +106,7 @@ pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
     }
     let is_doubtful = |known: &KnownPartition<'_>| {
         let has_leaders = !known.partition.elr().is_empty() || !known.partition.last_known_elr().is_empty();
+        // Without a replica in sync nothing is committed, so the eligible leaders stay complete.
         !known.partition.isr.is_empty()
             && has_leaders
             && (changed.contains(&ConfigResource::DefaultBroker)

@@ -30,10 +30,12 @@ pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
 fn corrected(rules: &Rules<'_>, known: KnownPartition<'_>) -> PartitionRecord {
     let partition = known.partition;
     let mut record = PartitionRecord {
+        // An epoch that was used twice would let replicas take different records for equal (KIP-101).
         leader_epoch: LeaderEpoch(partition.leader_epoch.0.saturating_add(EPOCH_STEP)),
         partition_epoch: partition.partition_epoch.saturating_add(EPOCH_STEP),
         ..partition_record(known.topic, known.index, partition)
     };
+    // Without a leader and in-sync replicas, the next election waits for all logs.
     if rules.compares_logs(&partition.replicas) {
         (record.leader, record.isr) = (BrokerId::NONE, Vec::new());
         (record.eligible_leader_replicas, record.last_known_elr) = (None, None);

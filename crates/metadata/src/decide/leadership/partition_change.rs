@@ -114,6 +114,7 @@ impl Wanted {
         let isr = without(&self.isr, &self.removing);
         let replicas = without(&self.replicas, &self.removing);
         let awaited = if self.adding.len() < self.removing.len() { &replicas } else { &self.adding };
+        // The old replicas leave only when one that stays has all records (KIP-455).
         if !isr.is_empty() && awaited.iter().all(|id| isr.contains(id)) {
             (self.replicas, self.isr) = (replicas, isr);
             (self.adding, self.removing) = (Vec::new(), Vec::new());
@@ -151,8 +152,10 @@ impl<'a> Rules<'a> {
     /// Returns the record that takes a partition to the wanted state, with all that follows from it; `None` if nothing changes.
     pub(crate) fn change(&self, known: KnownPartition<'_>, mut wanted: Wanted) -> Option<PartitionChangeRecord> {
         let KnownPartition { topic, index, partition } = known;
+        // Before the election, which must not choose a replica that the reassignment removes.
         wanted.complete_reassignment();
         let directories = self.directories(partition, &wanted);
+        // Before the election, too: an eligible leader is a candidate when no replica is in sync.
         let mut elr = self.eligible_leaders(known, &wanted);
         let election = wanted.recovered.or_else(|| self.elect(known, &wanted, &elr, directories.as_deref()));
         let leader = election.map(|elected| elected.leader);
@@ -162,6 +165,7 @@ impl<'a> Rules<'a> {
                 (wanted.isr, elr, wanted.leader_recovery_state) = (vec![leader], Vec::new(), 1);
             }
             Some(Elected { leader, is_clean: true }) if wanted.isr.is_empty() => {
+                // A leader is always in sync, and no replica is in both lists.
                 wanted.isr = vec![leader];
                 elr.retain(|id| *id != leader);
             }
@@ -170,6 +174,7 @@ impl<'a> Rules<'a> {
             _ => {}
         }
         let has_lost_replica = partition.replicas.iter().any(|id| !wanted.replicas.contains(id));
+        // A new leader epoch keeps a removed replica from fetching on.
         let is_same_term = leader == partition.leader && !has_lost_replica;
         let recovery_changes = wanted.leader_recovery_state != partition.leader_recovery_state();
         let last_known = match election {
@@ -183,6 +188,7 @@ impl<'a> Rules<'a> {
         let unchanged = PartitionChangeRecord { topic_id: topic.id, partition_id: index, ..Default::default() };
         let record = PartitionChangeRecord {
             isr: changed(wanted.isr, &partition.isr),
+            // Naming a leader raises the leader epoch, even if it is the present one.
             leader: if is_same_term { unchanged.leader } else { leader.unwrap_or(BrokerId::NONE) },
             replicas: changed(wanted.replicas, &partition.replicas),
             removing_replicas: changed(wanted.removing, partition.removing_replicas()),
@@ -245,12 +251,14 @@ impl<'a> Rules<'a> {
         let is_eligible = |id: &BrokerId| !compares_logs && wanted.isr.is_empty() && elr.contains(id);
         let has_all_records = |id: &&BrokerId| wanted.isr.contains(id) || is_eligible(id);
         let preferred = wanted.replicas.first().filter(|_| wanted.prefers_first);
+        // The present leader stays if it can, because each election interrupts the clients.
         let mut in_order = preferred.into_iter().chain(&partition.leader).chain(&wanted.replicas);
         // The records of a leader whose log directory has failed can still be read. A follower that reads them can lead then.
         let reader = || partition.leader.as_ref().filter(|id| wanted.isr.contains(id) && self.can_lead(**id, None));
         if let Some(leader) = in_order.find(|id| has_all_records(id) && can_lead(id)).or_else(reader) {
             return Some(Elected { leader: *leader, is_clean: true });
         }
+        // The election waits until the replicas have described their logs.
         if compares_logs {
             return None;
         }
@@ -262,6 +270,7 @@ impl<'a> Rules<'a> {
             let is_permitted = wanted.accepts_loss || self.permits_unclean_election(known.topic);
             wanted.replicas.iter().find(can_lead).filter(|_| is_permitted)
         };
+        // The last known leader has crashed since it led, so its election is unclean too.
         last_known.or_else(any).map(|leader| Elected { leader: *leader, is_clean: false })
     }
 
@@ -280,6 +289,7 @@ impl<'a> Rules<'a> {
     /// too few to commit records.
     fn eligible_leaders(&self, known: KnownPartition<'_>, wanted: &Wanted) -> Vec<BrokerId> {
         let (partition, count) = (known.partition, wanted.replicas.len());
+        // While records can be committed, a replica that isn't in sync falls behind the high watermark (KIP-966).
         if !self.has_elr || self.can_commit(known, wanted) {
             return Vec::new();
         }
@@ -335,6 +345,7 @@ impl<'a> Rules<'a> {
     /// Returns the value of a topic's config that was set at run time, for the topic or as a default; `None` without any.
     fn config<'t>(&'t self, topic: &'t Topic, key: &str) -> Option<&'t str> {
         let of_node = || self.image.broker_configs(self.defaults.node)?.value(key);
+        // Kafka's precedence: the topic, then this node, then all brokers (KIP-226).
         topic.configs.value(key).or_else(of_node).or_else(|| self.image.default_broker_configs().value(key))
     }
 

@@ -42,6 +42,7 @@ fn without_suspects(
     let others = without(&partition.isr, suspects);
     let change = rules.change(known, Wanted { isr: others.clone(), ..Wanted::present(partition) })?;
     let next = partition.after(&change);
+    // A suspicion may be wrong, so it must cost neither records nor the only leader.
     let is_clean = next.leader.is_some_and(|leader| others.contains(&leader));
     // New eligible leaders show that too few replicas would stay in sync. Producers gain nothing if a follower leaves
     // then.
@@ -57,6 +58,7 @@ impl AlterPartitions {
             let partition = image.topic_by_id(wanted.topic_id).and_then(|topic| topic.partition(wanted.index));
             let joins = |id: &BrokerId| partition.is_some_and(|partition| !partition.isr.contains(id));
             for (_, epoch) in wanted.isr.iter_mut().filter(|(id, _)| suspects.contains(id) && joins(id)) {
+                // The leader then gets INELIGIBLE_REPLICA, as for a broker that has restarted (KIP-903).
                 *epoch = NO_REGISTRATION;
             }
         }

@@ -47,6 +47,7 @@ pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Recover
         let topic = image.topic_by_id(*topic_id)?;
         let known = KnownPartition { topic, index: *index, partition: topic.partition(*index)? };
         let comparison = Comparison::new(&rules, known, logs)?;
+        // Even an unclean election waits for brokers that are starting, whose logs may be better.
         let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
     };
@@ -78,6 +79,7 @@ impl<'a> Comparison<'a> {
         if partition.leader.is_some() || !rules.compares_logs(&partition.replicas) {
             return None;
         }
+        // A restart of the broker or a later leader may have changed the log.
         let is_current = |log: &&ReplicaLog| {
             log.leader_epoch == partition.leader_epoch && rules.broker_epoch(log.broker) == Some(log.broker_epoch)
         };
@@ -88,16 +90,19 @@ impl<'a> Comparison<'a> {
 
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
         let partition = self.known.partition;
+        // Every high watermark is proof of committed records, whatever the log claims.
         let lacks_committed = |log: &ReplicaLog| self.logs.iter().any(|other| other.high_watermark > log.end);
         let is_complete = |log: &ReplicaLog| log.is_intact && self.had_all_records(log.broker) && !lacks_committed(log);
         let is_certain = self.logs.iter().any(|log| log.is_intact && self.is_eligible(log.broker))
             || planted::is(Bug::ClaimsDecideAlone) && self.logs.iter().any(|log| is_complete(log));
         let can_lead = |id: &BrokerId| self.rules.can_lead(*id, partition.directory(*id));
+        // A live replica will describe its log soon, and that may be the best one.
         if !is_certain && self.absent().any(|id| can_lead(&id)) {
             return None;
         }
         let complete = self.best(is_complete);
         let is_clean = is_certain || complete.is_some_and(|claim| self.confirms(claim, starting));
+        // An absent replica may have committed records that all present ones have lost.
         if !is_clean && !accepts_loss && self.absent().next().is_some() {
             return None;
         }
@@ -131,6 +136,7 @@ impl<'a> Comparison<'a> {
             // Without the feature, the metadata don't tell a clean stop from a crash.
             _ if !self.rules.has_elr() => 1,
             ..=1 => 1,
+            // A committed record was on `min_in_sync` replicas, and any set of this size includes one of them.
             min_in_sync => (self.known.partition.replicas.len() + 1).saturating_sub(min_in_sync).max(2),
         };
         self.absent().next().is_none() || (compared >= needed && (compared > 1 || !self.lacks_any(starting)))
@@ -141,6 +147,7 @@ impl<'a> Comparison<'a> {
         let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log));
         // A log whose records have all expired has no epoch, so its rank is too low.
         let is_superseded = |log: &ReplicaLog| candidates().any(|other| other.supersedes(log));
+        // Reversed, because `max_by_key` returns the last of equal elements.
         let unsurpassed = candidates().filter(|log| !is_superseded(log)).rev().max_by_key(|log| log.rank());
         unsurpassed.or_else(|| candidates().rev().max_by_key(|log| log.rank()))
     }

@@ -29,6 +29,7 @@ pub struct DeleteAcls {
 }
 
 pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<Decision<()>, Refusal> {
+    // Also drops an ACL that the request has twice.
     let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
     let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
     let records: Vec<_> = new.map(|(id, acl)| AccessControlEntryRecord::new(*id, acl).into()).collect();
@@ -43,6 +44,7 @@ pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<Decision<Vec<
     for filter in &intent.filters {
         let matching: Vec<_> = image.acls().iter().filter(|(_, acl)| filter.matches(acl)).collect();
         matches += matching.len();
+        // Checked after each filter, because the reply repeats an ACL for every filter that matches it.
         check_size(matches)?;
         removed.extend(matching.iter().map(|(id, _)| *id));
         reply.push(matching.into_iter().map(|(_, acl)| Arc::clone(acl)).collect());

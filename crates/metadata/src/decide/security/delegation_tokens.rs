@@ -51,6 +51,7 @@ pub(crate) fn decide(image: &Image, intent: &AlterDelegationToken) -> Result<Dec
             if token.owner != *by && !token.renewers.contains(by) {
                 return Err(Refusal::TokenOfOthers);
             }
+            // Before the check of the expiry: an expired token can still be removed.
             let Some(to_ms) = to_ms else {
                 return Ok(Decision { records: vec![removal(&token.token_id)], reply: now_ms });
             };
@@ -70,6 +71,7 @@ fn create(image: &Image, token: &DelegationTokenRecord, now_ms: i64) -> Result<D
         return refused(format!("the names of the renewers have more than {RENEWERS_BYTES_MAX} bytes"));
     }
     let is_expired = |token: &&Arc<DelegationTokenRecord>| token.expiration_timestamp < now_ms;
+    // Expired tokens are removed here, so the controller needs no timer for them.
     let expired = image.tokens().iter().filter(is_expired);
     let mut records: Vec<Record> = expired.take(REMOVED_MAX).map(|token| removal(&token.token_id)).collect();
     if image.tokens().iter().len() - records.len() >= TOKENS_MAX {

@@ -52,6 +52,7 @@ pub(crate) fn decide(image: &Image, intent: &AlterClientQuotas) -> Result<Decisi
     let reply = intent.changes.iter().map(|change| {
         let owner = check_owner(&change.owner)?;
         check_limits(&owner, &change.limits)?;
+        // Compared in the canonical form: a client may name the same owner in two ways.
         if !seen.insert(owner.clone()) {
             return Err(invalid("the request changes the quotas of the same clients twice"));
         }

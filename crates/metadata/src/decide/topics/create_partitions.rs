@@ -46,6 +46,7 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
         *occurrences.entry(&topic.name).or_insert(0) += 1;
     }
     let (mut records, mut reply) = (Vec::new(), Vec::new());
+    // One for the whole request, so that each topic sees the replicas of those before it.
     let mut placement = Placement::new(image);
     for topic in &intent.topics {
         let result = match std::mem::replace(occurrences.entry(&topic.name).or_insert(0), 0) {
@@ -56,6 +57,7 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
         };
         reply.push(PartitionCreation { name: topic.name.clone(), result });
     }
+    // Only now, so that a validation gets the same errors as the real request.
     if intent.validate_only {
         records.clear();
     }

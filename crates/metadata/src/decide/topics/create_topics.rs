@@ -163,6 +163,7 @@ impl<'a> Request<'a> {
             replication_factor: partitions[0].replicas.len() as i16,
             configs: own_configs(topic),
         };
+        // Later topics of this request must not collide with this one, which the image doesn't have yet.
         self.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
         self.record(topic, partitions);
         Ok(created)
@@ -176,6 +177,7 @@ impl<'a> Request<'a> {
         if self.image.topic(name).is_some() {
             return Err(Refusal::TopicAlreadyExists(name.to_owned()));
         }
+        // Names of metrics write both `.` and `_` as `_`.
         match self.collisions.get(&*collision_form(name)) {
             Some(other) => Err(Refusal::InvalidTopic(format!("Topic '{name}' collides with existing topic: {other}"))),
             None => Ok(()),
@@ -215,6 +217,7 @@ impl<'a> Request<'a> {
 
     fn assigned_by_hand(&self, assignments: &[ReplicaAssignment]) -> Result<Vec<Vec<BrokerId>>, Refusal> {
         let mut sorted: Vec<_> = assignments.iter().collect();
+        // A client may list the partitions in any order, but their records must follow each other from 0.
         sorted.sort_by_key(|assignment| assignment.index);
         for (expected, assignment) in (0..).zip(&sorted) {
             check_index(expected, assignment.index)?;
@@ -229,6 +232,7 @@ impl<'a> Request<'a> {
             "a new topic needs an id of its own"
         );
         let name: Arc<str> = topic.name.as_str().into();
+        // The topic comes first: its configs and partitions can't be applied without it.
         self.records.push(TopicRecord { name: Arc::clone(&name), topic_id: topic.id }.into());
         let resource = ConfigResource::Topic(name);
         let configs = configs(topic).into_iter();

@@ -49,6 +49,7 @@ pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> Decision<Vec<Topic
     let mut taken = HashSet::new();
     let results = occurrences.into_iter().map(|(selector, count)| {
         let result = once(selector, count).and_then(|()| find(image, selector));
+        // A name and an id may select one topic, and a second removal could not be applied.
         let result = result.and_then(|topic| take_once(&mut taken, topic));
         TopicDeletion { selector: selector.clone(), result }
     });

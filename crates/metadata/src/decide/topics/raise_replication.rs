@@ -37,6 +37,7 @@ pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseRe
         replicas.len() < intent.factor && takers.iter().any(|id| !replicas.contains(id))
     };
     let short = settled.into_iter().filter(is_short);
+    // Moves that are under way count against the limit, whoever has begun them.
     let short: Vec<_> = short.take(intent.moves_max.saturating_sub(moving.len())).collect();
     if !short.is_empty() {
         let rules = Rules::new(image, defaults);

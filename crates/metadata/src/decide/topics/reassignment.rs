@@ -59,6 +59,7 @@ pub(crate) fn decide(
     let rules = Rules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
     let reassign = |wanted: &Reassignment| {
+        // Both entries would be decided from one image, and the second record would contradict the first.
         let known = match seen.insert((Arc::clone(&wanted.topic), wanted.index)) {
             true => find(image, wanted),
             false => Err(Refusal::InvalidRequest("Each partition must appear at most once.".into())),
@@ -95,6 +96,7 @@ fn change(
     may_change_factor: bool,
 ) -> Result<Wanted, Refusal> {
     replica_placement::check_replicas(image, target, None)?;
+    // During a reassignment the factor is that of its target (KIP-860).
     let factor = partition.replicas.len().saturating_sub(partition.removing_replicas().len());
     if !may_change_factor && factor != target.len() {
         let text = format!("The replication factor is changed from {factor} to {}", target.len());
@@ -110,9 +112,11 @@ pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> Wanted {
     let mut adding = target.to_vec();
     adding.retain(|id| is_added(id) || !partition.replicas.contains(id));
     let mut removing = without(&partition.replicas, target);
+    // An added replica that is in sync may be the only one, so it stays until the new ones have caught up.
     removing.retain(|id| !is_added(id) || partition.isr.contains(id));
     adding.sort_unstable();
     removing.sort_unstable();
+    // The target comes first, so that its first broker is the preferred leader from now on.
     let replicas = target.iter().chain(&removing).copied().collect();
     Wanted { replicas, adding, removing, ..Wanted::present(partition) }
 }

@@ -93,6 +93,7 @@ impl<'a> Placement<'a> {
         if factor > brokers {
             return Err(PlacementError::TooFewBrokers { factor, brokers });
         }
+        // The id is random, so topics begin at different brokers although a decision draws no random number.
         let start = (u128::from_le_bytes(id.0) % self.active.len() as u128) as usize;
         Ok(partitions.map(|partition| self.replicas(start, partition, factor)).collect())
     }
@@ -107,6 +108,7 @@ impl<'a> Placement<'a> {
         let mut chosen = vec![self.active[leader].id];
         let turn = |at: usize| (at + count - leader - 1) % count;
         while chosen.len() < factor {
+            // Fenced brokers come last, so that a topic can be created during a restart.
             let follower = self.best(&self.active, &chosen, turn).or_else(|| self.best(&self.fenced, &chosen, |at| at));
             chosen.push(follower.expect("the replication factor is at most the number of brokers"));
         }
@@ -133,6 +135,7 @@ impl<'a> Placement<'a> {
             _ => 0,
         };
         let others = candidates.iter().enumerate().filter(|(_, one)| !chosen.contains(&one.id));
+        // Racks come before balance, so that the loss of one rack takes as few replicas as possible (KIP-36).
         let best = others.min_by_key(|(at, one)| (in_rack(one), successions(one), one.replicas, turn(*at)));
         best.map(|(_, one)| one.id)
     }

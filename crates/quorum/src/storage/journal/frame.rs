@@ -11,6 +11,7 @@ pub(super) fn encode(sequence: u64, payload: &[u8]) -> Vec<u8> {
     let len = u32::try_from(payload.len()).expect("a turn's entries stay below 4 GiB");
     let mut bytes = Vec::with_capacity(HEADER_LEN + payload.len());
     bytes.extend(MAGIC);
+    // The place of the checksum, which covers the fields after it.
     bytes.extend([0; 4]);
     bytes.extend(len.to_be_bytes());
     bytes.extend(sequence.to_be_bytes());
@@ -24,6 +25,7 @@ pub(super) fn encode(sequence: u64, payload: &[u8]) -> Vec<u8> {
 pub(super) fn scan(bytes: &[u8]) -> Result<Vec<&[u8]>, Damage> {
     let mut payloads = Vec::new();
     let mut at = 0;
+    // The sequence number shows a frame that is missing or repeated, which its checksum can't.
     while let Some(frame) = parse(&bytes[at..]).filter(|frame| frame.sequence == payloads.len() as u64) {
         payloads.push(frame.payload);
         at += HEADER_LEN + frame.payload.len();
