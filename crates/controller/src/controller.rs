@@ -17,15 +17,15 @@ use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
 
 use crate::error::ControllerError;
-use crate::failure_detection::broker_sessions::{Heartbeat, Sessions, Transition};
-use crate::failure_detection::controller_failover::Succession;
-use crate::failure_detection::detector::Suspicions;
+use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition, Heartbeat};
+use crate::failure_detection::controller_failover::ControllerFailover;
+use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
-use crate::partition_upkeep::{Upkeep, UpkeepOptions};
-use crate::quorum_members::MemberChanges;
-use crate::reported_replica_logs::ReportedLogs;
+use crate::partition_upkeep::{PartitionUpkeep, UpkeepOptions};
+use crate::quorum_members::QuorumMemberChanges;
+use crate::reported_replica_logs::ReportedReplicaLogs;
 use crate::request::{Answer, Refused, Request, Ticket};
-use crate::request_queue::Queue;
+use crate::request_queue::RequestQueue;
 
 /// The time between two calls of [`Controller::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -69,18 +69,18 @@ pub struct Effects {
 pub struct Controller {
     quorum: Quorum,
     log: MetadataLog,
-    sessions: Sessions,
-    members: MemberChanges,
+    sessions: BrokerSessions,
+    members: QuorumMemberChanges,
     replicas: ReplicaDefaults,
-    upkeep: Upkeep,
-    suspicions: Suspicions,
+    upkeep: PartitionUpkeep,
+    detector: FailureDetector,
     /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
     replaced: (Vec<BrokerId>, LogEnd),
-    succession: Succession,
+    failover: ControllerFailover,
     next_tick: Duration,
-    waiting: Queue,
-    reported_logs: ReportedLogs,
-    in_flight: Option<InFlight>,
+    waiting: RequestQueue,
+    reported_logs: ReportedReplicaLogs,
+    in_flight: Option<InFlightDecision>,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
     /// The node of the latest other active controller, with the time at which this one last heard from it.
@@ -93,22 +93,22 @@ pub struct Controller {
 
 /// The decision that is being committed. There is at most one, because the next one must be decided from its result.
 #[derive(Debug)]
-struct InFlight {
+struct InFlightDecision {
     /// The end of the log if the decision is committed as it was proposed.
     end: LogEnd,
     /// The request to answer; `None` for a decision of the controller's own, such as fencing a broker.
-    asked: Option<Asked>,
+    asked: Option<PendingRequest>,
 }
 
 #[derive(Debug)]
-struct Asked {
+struct PendingRequest {
     ticket: Ticket,
-    outcome: Outcome,
+    outcome: PendingAnswer,
 }
 
 /// The answer that a request gets once its decision is committed.
 #[derive(Debug)]
-enum Outcome {
+enum PendingAnswer {
     Reply(Reply),
     Heartbeat(Heartbeat),
 }
@@ -129,20 +129,20 @@ impl Controller {
         // A member that isn't the leader may not know yet how much is committed.
         let last = quorum.is_leader().then(|| quorum.image().end());
         let log = MetadataLog::open(disk, parent, last).map_err(failed)?;
-        let sessions = Sessions::new(own, options.session_timeout);
+        let sessions = BrokerSessions::new(own, options.session_timeout);
         let mut controller = Controller {
             quorum,
             log,
             sessions,
-            members: MemberChanges::default(),
+            members: QuorumMemberChanges::default(),
             replicas: options.replicas,
-            upkeep: Upkeep::new(options.upkeep.clone()),
-            suspicions: Suspicions::new(options.upkeep.suspects_silent),
+            upkeep: PartitionUpkeep::new(options.upkeep.clone()),
+            detector: FailureDetector::new(options.upkeep.suspects_silent),
             replaced: Default::default(),
-            succession: Succession::default(),
+            failover: ControllerFailover::default(),
             next_tick: now.monotonic + TICK,
-            waiting: Queue::default(),
-            reported_logs: ReportedLogs::default(),
+            waiting: RequestQueue::default(),
+            reported_logs: ReportedReplicaLogs::default(),
             in_flight: None,
             active_since: None,
             former: None,
@@ -196,7 +196,7 @@ impl Controller {
 
     /// Advances the clock of the quorum by 100 ms.
     pub fn tick(&mut self) {
-        self.succession.tick(&mut self.quorum, &self.suspicions);
+        self.failover.tick(&mut self.quorum, &self.detector);
     }
 
     /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent brokers. After an
@@ -209,7 +209,7 @@ impl Controller {
     /// Between two calls the owner can send messages and take heartbeats.
     pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<Effects, ControllerError> {
         let mut effects = Effects::default();
-        self.succession.advance(&mut self.quorum, &self.suspicions, now.monotonic);
+        self.failover.advance(&mut self.quorum, &self.detector, now.monotonic);
         loop {
             // First, so that all steps below see the result of the previous decision.
             self.commit(&mut effects)?;
@@ -264,7 +264,7 @@ impl Controller {
             return Ok(());
         }
         let asked = self.in_flight.take().and_then(|in_flight| in_flight.asked);
-        if let Some(Asked { ticket, outcome }) = asked {
+        if let Some(PendingRequest { ticket, outcome }) = asked {
             // A lost proposal may still be committed by the next leader. The client must ask that one.
             let answer = if is_committed { Ok(self.answer(outcome)) } else { Err(Refused::NotController) };
             effects.answers.push((ticket, answer));
@@ -272,11 +272,13 @@ impl Controller {
         Ok(())
     }
 
-    fn answer(&mut self, outcome: Outcome) -> Answer {
+    fn answer(&mut self, outcome: PendingAnswer) -> Answer {
         match outcome {
-            Outcome::Reply(reply) => Answer::Change(reply),
+            PendingAnswer::Reply(reply) => Answer::Change(reply),
             // Computed only now, so that the broker never hears of a state that isn't committed.
-            Outcome::Heartbeat(heartbeat) => Answer::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat)),
+            PendingAnswer::Heartbeat(heartbeat) => {
+                Answer::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
+            }
         }
     }
 
@@ -289,7 +291,7 @@ impl Controller {
                 // A former leader that still answers probes gets a fresh session like any other broker.
                 let former = match planted::is(Bug::FormerLeaderStaysSilent) {
                     true => self.former,
-                    false => self.former.take().filter(|(node, _)| !self.suspicions.runs(*node)),
+                    false => self.former.take().filter(|(node, _)| !self.detector.runs(*node)),
                 };
                 self.sessions.begin(&self.quorum.image(), former, now.monotonic);
                 self.upkeep.begin(now.monotonic);
@@ -318,16 +320,16 @@ impl Controller {
             // After a failure, the next tick tries again.
             if let Ok((_, Some(end))) = self.change(&Intent::FenceBroker(FenceBroker { id, epoch }), now) {
                 self.sessions.depose(id, end.offset);
-                self.in_flight = Some(InFlight { end, asked: None });
+                self.in_flight = Some(InFlightDecision { end, asked: None });
                 return true;
             }
         }
         if let Some(end) = self.replace_suspects(now) {
-            self.in_flight = Some(InFlight { end, asked: None });
+            self.in_flight = Some(InFlightDecision { end, asked: None });
             return true;
         }
         if let Some(end) = self.name_voters(now).or_else(|| self.retire_registration(now)) {
-            self.in_flight = Some(InFlight { end, asked: None });
+            self.in_flight = Some(InFlightDecision { end, asked: None });
             return true;
         }
         let Some((ticket, request)) = self.waiting.of_nodes.pop_front() else { return false };
@@ -341,7 +343,7 @@ impl Controller {
             // After a failure, such as a full disk, a later look finds the change again.
             if let Ok((reply, end)) = self.change(&intent, now) {
                 self.upkeep.decided(intent, &reply);
-                self.in_flight = end.map(|end| InFlight { end, asked: None });
+                self.in_flight = end.map(|end| InFlightDecision { end, asked: None });
             }
         } else if let Some((ticket, request)) = self.waiting.of_clients.pop_front() {
             self.decide_on(ticket, request, effects, now);
@@ -351,7 +353,7 @@ impl Controller {
     fn decide_on(&mut self, ticket: Ticket, request: Request, effects: &mut Effects, now: Now) {
         match self.handle(request, now) {
             Ok((outcome, Some(end))) => {
-                self.in_flight = Some(InFlight { end, asked: Some(Asked { ticket, outcome }) });
+                self.in_flight = Some(InFlightDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
             }
             Ok((outcome, None)) => {
                 let answer = self.answer(outcome);
@@ -403,7 +405,7 @@ impl Controller {
 
     /// Decides on a request. Returns the answer to give, and the end of the log that must be committed first; `None` if the
     /// request changes nothing.
-    fn handle(&mut self, request: Request, now: Now) -> Result<(Outcome, Option<LogEnd>), Refused> {
+    fn handle(&mut self, request: Request, now: Now) -> Result<(PendingAnswer, Option<LogEnd>), Refused> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
                 if let Intent::RegisterBroker(registration) = &mut intent {
@@ -413,12 +415,12 @@ impl Controller {
                 if let Intent::AlterPartitions(alterations) = &mut intent {
                     let image = self.quorum.image();
                     // A leader would otherwise add a suspect to the in-sync replicas again at once.
-                    alterations.bar(&image, &self.suspicions.suspects(&image));
+                    alterations.bar(&image, &self.detector.suspects(&image));
                 }
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
                 self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
                 let (reply, end) = self.change(&intent, now)?;
-                return Ok((Outcome::Reply(reply), end));
+                return Ok((PendingAnswer::Reply(reply), end));
             }
             Request::Heartbeat(heartbeat) => heartbeat,
             Request::Members(_) => unreachable!("changes of the quorum's members have a queue of their own"),
@@ -428,13 +430,13 @@ impl Controller {
         // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
         check_epoch(&image, id, epoch)?;
         let intent = match self.sessions.beat(&image, &heartbeat, now.monotonic) {
-            Transition::None => return Ok((Outcome::Heartbeat(heartbeat), None)),
-            Transition::Fence => Intent::FenceBroker(FenceBroker { id, epoch }),
-            Transition::Unfence => Intent::UnfenceBroker(UnfenceBroker { id, epoch }),
-            Transition::BeginShutDown => Intent::ShutDownBroker(ShutDownBroker { id, epoch }),
+            BrokerTransition::None => return Ok((PendingAnswer::Heartbeat(heartbeat), None)),
+            BrokerTransition::Fence => Intent::FenceBroker(FenceBroker { id, epoch }),
+            BrokerTransition::Unfence => Intent::UnfenceBroker(UnfenceBroker { id, epoch }),
+            BrokerTransition::BeginShutDown => Intent::ShutDownBroker(ShutDownBroker { id, epoch }),
         };
         let (_, end) = self.change(&intent, now)?;
-        Ok((Outcome::Heartbeat(heartbeat), end))
+        Ok((PendingAnswer::Heartbeat(heartbeat), end))
     }
 
     /// Returns whether the process that registered the broker before has ended: its session has expired, or the new process has one

@@ -26,14 +26,14 @@ use record::{Batch, LeaderEpoch, Offset};
 
 pub use file_names::DIR;
 pub use segments::{Checkpoint, FetchStart};
-use segments::{Retained, Segment};
+use segments::{RetainedSegments, Segment};
 
 /// The writer of the readable metadata log.
 #[derive(Debug)]
 pub struct MetadataLog {
     disk: Disk,
     dir: PathBuf,
-    retained: Arc<Mutex<Retained>>,
+    retained: Arc<Mutex<RetainedSegments>>,
     /// `true` while names of new files may not be durable.
     has_new_names: bool,
 }
@@ -42,7 +42,7 @@ pub struct MetadataLog {
 /// without a controller.
 #[derive(Debug, Clone, Default)]
 pub struct MetadataLogReader {
-    retained: Arc<Mutex<Retained>>,
+    retained: Arc<Mutex<RetainedSegments>>,
 }
 
 impl MetadataLog {
@@ -62,7 +62,7 @@ impl MetadataLog {
                  kept under another name"
             );
             disk.create_dir_all(&dir)?;
-            retained = Retained::default();
+            retained = RetainedSegments::default();
         }
         Ok(MetadataLog { disk: disk.clone(), dir, retained: Arc::new(Mutex::new(retained)), has_new_names: true })
     }
@@ -174,7 +174,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    fn lock(&self) -> MutexGuard<'_, Retained> {
+    fn lock(&self) -> MutexGuard<'_, RetainedSegments> {
         lock(&self.retained)
     }
 }
@@ -223,7 +223,7 @@ impl MetadataLogReader {
     }
 }
 
-fn lock(retained: &Mutex<Retained>) -> MutexGuard<'_, Retained> {
+fn lock(retained: &Mutex<RetainedSegments>) -> MutexGuard<'_, RetainedSegments> {
     retained.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

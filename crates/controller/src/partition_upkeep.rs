@@ -11,7 +11,7 @@ use metadata::decide::{BalanceLeaders, ElectLeaders, Election, ElectionType, Imb
 use metadata::{Image, Intent, LogEnd, Reply};
 use record::BrokerId;
 
-use crate::partition_upkeep::leader_failback::Returns;
+use crate::partition_upkeep::leader_failback::LeaderFailback;
 
 /// The time between two looks at the cluster metadata. A look without changes in between costs nothing.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -37,37 +37,37 @@ pub struct UpkeepOptions {
 
 /// The changes that the active controller makes by itself.
 #[derive(Debug)]
-pub struct Upkeep {
+pub struct PartitionUpkeep {
     options: UpkeepOptions,
     due: VecDeque<Intent>,
     next_look: Duration,
     next_balance: Duration,
     /// The end of the metadata log at the latest look.
     seen: Option<LogEnd>,
-    returns: Returns,
+    failback: LeaderFailback,
     /// The brokers that lacked leaderships at the latest look, because they were away.
     owed: BTreeSet<BrokerId>,
 }
 
-impl Upkeep {
-    pub fn new(options: UpkeepOptions) -> Upkeep {
-        Upkeep {
+impl PartitionUpkeep {
+    pub fn new(options: UpkeepOptions) -> PartitionUpkeep {
+        PartitionUpkeep {
             options,
             due: VecDeque::new(),
             next_look: Duration::ZERO,
             next_balance: Duration::ZERO,
             seen: None,
-            returns: Returns::default(),
+            failback: LeaderFailback::default(),
             owed: BTreeSet::new(),
         }
     }
 
     /// Takes note of which brokers are in service. Controllers that aren't active do this, too.
     pub fn observe(&mut self, image: &Image, suspects: &[BrokerId], now: Duration) {
-        self.returns.observe(image, suspects, now);
+        self.failback.observe(image, suspects, now);
     }
 
-    /// Returns whether [`Upkeep::next`] may have a change.
+    /// Returns whether [`PartitionUpkeep::next`] may have a change.
     pub fn is_due(&self, now: Duration) -> bool {
         !self.due.is_empty() || now >= self.next_look
     }
@@ -75,7 +75,7 @@ impl Upkeep {
     /// Begins the work of a new active controller. Brokers that were fenced with the old one get time to return before leaderships move.
     pub fn begin(&mut self, now: Duration) {
         self.due.clear();
-        self.returns.owe_all();
+        self.failback.owe_all();
         (self.seen, self.next_look) = (None, now + PAUSE);
         self.next_balance = now + self.options.balance_interval.unwrap_or_default();
     }
@@ -117,15 +117,15 @@ impl Upkeep {
             self.next_balance = now + interval;
             self.owed.clear();
             // Only steady brokers get leaderships, so that one which fails again and again doesn't take its partitions down each time.
-            self.prefer(image, &self.returns.steady(now).collect());
+            self.prefer(image, &self.failback.steady(now).collect());
         } else if self.options.returns_leaders {
             let is_self_healing = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_self_healing());
-            let owed: BTreeSet<BrokerId> = self.returns.owed(now).filter(is_self_healing).collect();
+            let owed: BTreeSet<BrokerId> = self.failback.owed(now).filter(is_self_healing).collect();
             if owed.is_empty() {
                 self.owed.clear();
             } else if is_new || owed != self.owed {
                 self.owed = self.prefer(image, &owed);
-                owed.difference(&self.owed).for_each(|id| self.returns.settle(*id));
+                owed.difference(&self.owed).for_each(|id| self.failback.settle(*id));
             }
         }
     }

@@ -17,7 +17,7 @@ use record::BrokerId;
 use record::planted::{self, Bug};
 
 use crate::request::{Answer, Refused, Ticket};
-use voter_selection::{Candidate, Step};
+use voter_selection::{VoterCandidate, VoterChange};
 
 /// The largest number of metadata records that a member may lack to count as caught up.
 const LAG_MAX: i64 = 100;
@@ -27,20 +27,20 @@ type Answers = Vec<(Ticket, Result<Answer, Refused>)>;
 
 /// The changes of the quorum's members that are under way.
 #[derive(Debug, Default)]
-pub struct MemberChanges {
+pub struct QuorumMemberChanges {
     /// The changes that somebody asked for, in order.
     waiting: VecDeque<(Ticket, Change)>,
     /// The change that somebody asked for, and that the quorum commits now.
     in_progress: Option<(Ticket, Change)>,
     /// The change for which a roll call is under way.
-    calling: Option<Step>,
+    calling: Option<VoterChange>,
     /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the
     /// vote.
     heir: Option<(BrokerId, usize)>,
 }
 
 /// The state of the roll call before a change of the voters.
-enum RollCall {
+enum RollCallState {
     /// The quorum must make a turn to send its heartbeats.
     Begun,
     Waiting,
@@ -48,7 +48,7 @@ enum RollCall {
     Failed,
 }
 
-impl MemberChanges {
+impl QuorumMemberChanges {
     /// Adds a change that somebody asked for.
     pub fn request(&mut self, ticket: Ticket, change: Change) {
         self.waiting.push_back((ticket, change));
@@ -68,7 +68,7 @@ impl MemberChanges {
         }
         // Addresses go first. Until they are committed, a restart would forget them.
         if let Some(update) = moved(&status, quorum) {
-            return propose(quorum, &Step::One(update)).is_ok();
+            return propose(quorum, &VoterChange::One(update)).is_ok();
         }
         while let Some((ticket, change)) = self.waiting.pop_front() {
             // A repeated request succeeds without another entry.
@@ -89,19 +89,19 @@ impl MemberChanges {
     fn begin_asked(&mut self, quorum: &mut Quorum, status: &Status, asked: (Ticket, Change)) -> Result<bool, Refused> {
         if let Some(old) = replaced(&asked.1, status) {
             self.waiting.push_front(asked);
-            return Ok(propose(quorum, &Step::One(old)).is_ok());
+            return Ok(propose(quorum, &VoterChange::One(old)).is_ok());
         }
-        let step = Step::One(asked.1.clone());
+        let step = VoterChange::One(asked.1.clone());
         // A majority of the new voters must answer now, or the quorum would stop and couldn't take the change back.
         if changes_voters(&asked.1, status) {
             let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
             match self.call_roll(quorum, &step, objection.is_none()) {
-                RollCall::Passed => {}
-                RollCall::Failed => return Err(Refused::NotCommitted(objection.unwrap_or_default())),
+                RollCallState::Passed => {}
+                RollCallState::Failed => return Err(Refused::NotCommitted(objection.unwrap_or_default())),
                 pending => {
                     // The request keeps its place, so that changes are made in the order in which they came.
                     self.waiting.push_front(asked);
-                    return Ok(matches!(pending, RollCall::Begun));
+                    return Ok(matches!(pending, RollCallState::Begun));
                 }
             }
         }
@@ -121,10 +121,10 @@ impl MemberChanges {
         // The same step must follow from the answers to the roll call alone. "Not silent" can be two seconds old.
         let is_confirmed = self.choose(quorum, status, |id| quorum.has_answered(id)).as_ref() == Some(&step);
         match self.call_roll(quorum, &step, is_confirmed) {
-            RollCall::Begun => true,
-            RollCall::Waiting | RollCall::Failed => false,
-            RollCall::Passed => {
-                if let Step::One(Change::Remove(old)) = step {
+            RollCallState::Begun => true,
+            RollCallState::Waiting | RollCallState::Failed => false,
+            RollCallState::Passed => {
+                if let VoterChange::One(Change::Remove(old)) = step {
                     // The quorum is to get back to its size, even if that is more than three.
                     self.heir = Some((old.node, status.voters.len()));
                 }
@@ -133,7 +133,7 @@ impl MemberChanges {
         }
     }
 
-    fn choose(&self, quorum: &Quorum, status: &Status, is_present: impl Fn(MemberId) -> bool) -> Option<Step> {
+    fn choose(&self, quorum: &Quorum, status: &Status, is_present: impl Fn(MemberId) -> bool) -> Option<VoterChange> {
         status.learners.first()?;
         let (voters, learners) = self.candidates(quorum, status, is_present);
         let named = quorum.named_voters().len().max(self.heir.map_or(0, |(_, voters)| voters));
@@ -142,18 +142,18 @@ impl MemberChanges {
 
     /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
     /// latest one.
-    fn call_roll(&mut self, quorum: &mut Quorum, step: &Step, is_confirmed: bool) -> RollCall {
+    fn call_roll(&mut self, quorum: &mut Quorum, step: &VoterChange, is_confirmed: bool) -> RollCallState {
         // Answers count only for the step for which they were asked.
         if self.calling.as_ref() != Some(step) {
             self.calling = Some(step.clone());
             quorum.call_roll();
-            return RollCall::Begun;
+            return RollCallState::Begun;
         }
         if !is_confirmed && !quorum.is_roll_call_over() {
-            return RollCall::Waiting;
+            return RollCallState::Waiting;
         }
         self.calling = None;
-        if is_confirmed { RollCall::Passed } else { RollCall::Failed }
+        if is_confirmed { RollCallState::Passed } else { RollCallState::Failed }
     }
 
     /// Returns the voters and the learners, with the facts that decide on their votes.
@@ -162,7 +162,7 @@ impl MemberChanges {
         quorum: &Quorum,
         status: &Status,
         is_present: impl Fn(MemberId) -> bool,
-    ) -> (Vec<Candidate>, Vec<Candidate>) {
+    ) -> (Vec<VoterCandidate>, Vec<VoterCandidate>) {
         let image = quorum.image();
         let candidate = |Replica { member, log_end, .. }: &Replica| {
             let (node, versions) = (member.node, member.kraft_versions);
@@ -170,7 +170,7 @@ impl MemberChanges {
             let is_current = log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX);
             // A vote for a node that is about to stop would weaken the quorum at once.
             let is_stopping = broker.is_some_and(|broker| broker.in_controlled_shutdown);
-            Candidate {
+            VoterCandidate {
                 member: member.clone(),
                 rack: broker.and_then(|broker| broker.rack.clone()).filter(|_| !planted::is(Bug::RacksAreIgnored)),
                 is_present: is_present(member.into()) || planted::is(Bug::SilentMembersGetVotes),
@@ -192,13 +192,13 @@ impl MemberChanges {
     }
 }
 
-fn propose(quorum: &mut Quorum, step: &Step) -> Result<(), ChangeError> {
+fn propose(quorum: &mut Quorum, step: &VoterChange) -> Result<(), ChangeError> {
     match step {
-        Step::One(change) => {
+        VoterChange::One(change) => {
             quorum.change(change)?;
             tracing::info!(member = %change.member(), "changes the members of the metadata quorum");
         }
-        Step::Exchange { promoted, demoted } => {
+        VoterChange::Exchange { promoted, demoted } => {
             quorum.exchange(promoted, demoted)?;
             let nodes = |members: &[MemberId]| members.iter().map(|member| member.node.0).collect::<Vec<_>>();
             tracing::info!(
@@ -236,7 +236,7 @@ fn changes_voters(change: &Change, status: &Status) -> bool {
 }
 
 /// Returns the reason why a change of the voters that somebody asked for would stop the quorum; `None` if it wouldn't.
-fn objection(change: &Change, (voters, learners): &(Vec<Candidate>, Vec<Candidate>)) -> Option<String> {
+fn objection(change: &Change, (voters, learners): &(Vec<VoterCandidate>, Vec<VoterCandidate>)) -> Option<String> {
     let id = change.member();
     let new = learners.iter().find(|learner| learner.id() == id && learner.is_present);
     if matches!(change, Change::AddVoter(_)) && new.is_none() {

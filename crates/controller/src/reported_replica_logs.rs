@@ -8,13 +8,13 @@ use record::{BrokerId, PartitionIndex, TopicId};
 
 /// The latest report of each replica, for the partitions without a leader.
 #[derive(Debug, Default)]
-pub struct ReportedLogs {
+pub struct ReportedReplicaLogs {
     logs: ReplicaLogs,
     /// The end of the metadata log when outdated reports were removed last.
     pruned_at: LogEnd,
 }
 
-impl ReportedLogs {
+impl ReportedReplicaLogs {
     /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings. `is_alive` returns
     /// whether a broker sends heartbeats.
     pub fn complete(&mut self, intent: &mut Intent, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {

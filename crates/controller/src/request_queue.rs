@@ -9,7 +9,7 @@ use crate::request::{Request, Ticket};
 
 /// The waiting requests, by their urgency.
 #[derive(Debug, Default)]
-pub(crate) struct Queue {
+pub(crate) struct RequestQueue {
     /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them
     /// change nothing, and are answered while a decision is being committed.
     pub(crate) signs_of_life: VecDeque<(Ticket, Request)>,
@@ -17,7 +17,7 @@ pub(crate) struct Queue {
     pub(crate) of_clients: VecDeque<(Ticket, Request)>,
 }
 
-impl Queue {
+impl RequestQueue {
     pub(crate) fn push(&mut self, ticket: Ticket, request: Request) {
         let queue = match &request {
             Request::Heartbeat(_) | Request::Change(Intent::ReportLogDirs(_)) => &mut self.signs_of_life,

@@ -7,6 +7,6 @@ pub struct Client<'a> {
     pub id: &'a str,
     /// The IP address of the client as Kafka writes it, with a slash in front, as in `/10.0.0.7`.
     pub host: &'a str,
-    /// The function that returns whether the client may know the topic with a name. It needs the right to describe the topic.
+    /// The function that returns whether the client may know the topic with a name. The client must be authorized to describe it.
     pub may_describe: &'a dyn Fn(&str) -> bool,
 }

@@ -142,25 +142,25 @@ pub enum RebalanceCause {
     AssignmentLost,
 }
 
-/// The recent events of all groups in a shard, which is one partition of `__consumer_offsets`.
+/// The recent events of all groups in a shard.
 #[derive(Debug, Default)]
 pub struct History {
     groups: HashMap<Arc<str>, GroupHistory>,
     /// The names of the groups, sorted by the time of their newest event.
-    by_age: BTreeMap<LastNoted, Arc<str>>,
+    by_age: BTreeMap<LastEventTime, Arc<str>>,
     /// The number of events that were added to the shard's histories so far, removed ones included.
     noted: u64,
 }
 
 /// The time of a group's newest event, and the event's number in the shard, which orders events of the same time.
-type LastNoted = (Timestamp, u64);
+type LastEventTime = (Timestamp, u64);
 
 #[derive(Debug)]
 struct GroupHistory {
     entries: VecDeque<HistoryEntry>,
     /// The number of this group's events that describe the course of a rebalance, such as joins, rather than its cause.
     details: usize,
-    newest: LastNoted,
+    newest: LastEventTime,
 }
 
 impl GroupHistory {

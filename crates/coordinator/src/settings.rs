@@ -84,7 +84,6 @@ const fn minutes(minutes: u64) -> Duration {
 }
 
 impl Default for Settings {
-    /// Returns Kafka's default settings for groups and offsets.
     fn default() -> Settings {
         Settings {
             session_timeout_min: Duration::from_secs(6),

@@ -13,17 +13,17 @@ use record::{ProducerId, TopicId, TransactionResult};
 
 use crate::group_history::History;
 use crate::groups::classic_group::ClassicGroup;
-use crate::groups::committed_offsets::Offsets;
+use crate::groups::committed_offsets::CommittedOffsets;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::runtime::state_machine::PartitionState;
-use crate::runtime::timers::{Timer, Timers};
+use crate::runtime::timers::{GroupTimer, Timers};
 use crate::{Record, Response, Settings, Step};
 
 /// The groups of one partition of `__consumer_offsets`, with their offsets, timers and histories.
 pub struct Shard {
     pub(crate) settings: Arc<Settings>,
     pub(crate) groups: BTreeMap<Arc<str>, Group>,
-    pub(crate) offsets: Offsets,
+    pub(crate) offsets: CommittedOffsets,
     pub(crate) timers: Timers,
     pub(crate) history: History,
 }
@@ -51,7 +51,7 @@ impl Shard {
         Shard {
             settings,
             groups: BTreeMap::new(),
-            offsets: Offsets::default(),
+            offsets: CommittedOffsets::default(),
             timers: Timers::default(),
             history: History::default(),
         }
@@ -84,7 +84,7 @@ impl Shard {
         self.offsets.loaded(step.now);
         self.loaded_classic(step);
         self.loaded_consumer(step);
-        self.timers.set(Timer::OffsetExpiry, step.now.monotonic + self.settings.offsets_retention_check);
+        self.timers.set(GroupTimer::OffsetExpiry, step.now.monotonic + self.settings.offsets_retention_check);
     }
 
     /// Returns the monotonic time until which [`Shard::tick`] has nothing to do; `None` without timers.
@@ -96,16 +96,16 @@ impl Shard {
     pub fn tick(&mut self, step: &mut Step<'_>) {
         while let Some(timer) = self.timers.take_due(step.now.monotonic) {
             match timer {
-                Timer::OffsetExpiry => self.expire_offsets(step),
-                Timer::DeletedTopics => self.delete_offsets_of_deleted_topics(step),
-                Timer::PendingMember(group, member) => self.pending_member_expired(step, &group, &member),
-                Timer::JoinPhase(group) => self.join_phase_ended(step, &group),
-                Timer::SyncPhase(group) => self.sync_phase_ended(step, &group),
-                Timer::Session(group, member) => self.session_ended(step, &group, &member),
-                Timer::Revocation(group, member) => self.revocation_ended(step, &group, &member),
-                Timer::ClassicRejoin(group, member) => self.classic_rejoin_ended(step, &group, &member),
-                Timer::ClassicSync(group, member) => self.classic_sync_ended(step, &group, &member),
-                Timer::Assignment(group) => self.assignment_due(step, &group),
+                GroupTimer::OffsetExpiry => self.expire_offsets(step),
+                GroupTimer::DeletedTopics => self.delete_offsets_of_deleted_topics(step),
+                GroupTimer::PendingMember(group, member) => self.pending_member_expired(step, &group, &member),
+                GroupTimer::JoinPhase(group) => self.join_phase_ended(step, &group),
+                GroupTimer::SyncPhase(group) => self.sync_phase_ended(step, &group),
+                GroupTimer::Session(group, member) => self.session_ended(step, &group, &member),
+                GroupTimer::Revocation(group, member) => self.revocation_ended(step, &group, &member),
+                GroupTimer::ClassicRejoin(group, member) => self.classic_rejoin_ended(step, &group, &member),
+                GroupTimer::ClassicSync(group, member) => self.classic_sync_ended(step, &group, &member),
+                GroupTimer::Assignment(group) => self.assignment_due(step, &group),
             }
         }
     }

@@ -63,7 +63,7 @@ pub type TransactionStep<'s> = Step<'s, TransactionRecord, Infallible>;
 /// The transactional ids in one partition of `__transaction_state`.
 pub struct Transactions {
     settings: Arc<TransactionSettings>,
-    transactions: BTreeMap<Arc<str>, Entry>,
+    transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
     timers: Timers<TransactionTimer>,
     clock: SteadyClock,
     /// The transactional ids whose transactions were decided since the last call of [`Transactions::take_decided`].
@@ -73,7 +73,7 @@ pub struct Transactions {
 }
 
 /// A transactional id, with what only the present coordinator knows.
-struct Entry {
+struct TransactionalIdEntry {
     transaction: Transaction,
     /// The epoch before the present one, with which its producer may still request the present one: it has lost the
     /// response, or the coordinator has aborted its transaction. -1 after a new instance of the producer has started.
@@ -96,7 +96,7 @@ impl Transactions {
 
     /// Returns the number of transactional ids, and how many of them have an open transaction.
     pub fn counts(&self) -> (usize, usize) {
-        let is_open = |entry: &&Entry| entry.transaction.state == TransactionState::Ongoing;
+        let is_open = |entry: &&TransactionalIdEntry| entry.transaction.state == TransactionState::Ongoing;
         (self.transactions.len(), self.transactions.values().filter(is_open).count())
     }
 
@@ -142,7 +142,8 @@ impl PartitionState for Transactions {
             self.transactions.get(&record.id).filter(|known| known.transaction.identity() == transaction.identity());
         let last_epoch =
             transaction.ended_epoch().or(same.map(|known| known.last_epoch)).unwrap_or(ProducerEpoch::NONE);
-        self.transactions.insert(Arc::clone(&record.id), Entry { transaction: transaction.clone(), last_epoch });
+        self.transactions
+            .insert(Arc::clone(&record.id), TransactionalIdEntry { transaction: transaction.clone(), last_epoch });
     }
 
     /// Nobody writes to `__transaction_state` in a transaction.

@@ -49,7 +49,7 @@ impl Batch {
     /// # Panics
     /// If the batch has no records, or both control records and others.
     pub fn encode(&self) -> Vec<u8> {
-        let mut encoder = Encoder::new(self.timestamp_ms);
+        let mut encoder = BatchEncoder::new(self.timestamp_ms);
         self.records.iter().for_each(|record| encoder.push(record));
         encoder.finish(self.base_offset, self.epoch)
     }
@@ -142,7 +142,7 @@ impl Iterator for Batches<'_> {
 }
 
 /// An encoder for the records of one batch.
-pub(crate) struct Encoder {
+pub(crate) struct BatchEncoder {
     builder: BatchBuilder,
     timestamp: Timestamp,
     /// The value of the record that was encoded last.
@@ -150,10 +150,10 @@ pub(crate) struct Encoder {
     is_control: Option<bool>,
 }
 
-impl Encoder {
-    pub(crate) fn new(timestamp_ms: i64) -> Encoder {
+impl BatchEncoder {
+    pub(crate) fn new(timestamp_ms: i64) -> BatchEncoder {
         let (builder, timestamp) = (BatchBuilder::new(Compression::None), Timestamp(timestamp_ms));
-        Encoder { builder, timestamp, value: Vec::new(), is_control: None }
+        BatchEncoder { builder, timestamp, value: Vec::new(), is_control: None }
     }
 
     /// Appends a record to the batch.

@@ -11,7 +11,7 @@
 
 use record::{LeaderEpoch, Offset, Uuid};
 
-use crate::batch::{Encoder, batches};
+use crate::batch::{BatchEncoder, batches};
 use crate::records::{KRaftVersionRecord, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord};
 use crate::{ApplyError, DecodeError, Image, LogEnd, Record, Voter};
 
@@ -66,7 +66,7 @@ pub fn parse_file_name(name: &str) -> Option<LogEnd> {
 
 /// Encodes `image` as a checkpoint. `timestamp_ms` is the time of the last batch that the image contains.
 pub fn encode(image: &Image, voters: &[Voter], timestamp_ms: i64) -> Vec<u8> {
-    let mut writer = Writer { bytes: Vec::new(), next: Offset(0), epoch: image.end().epoch, timestamp_ms };
+    let mut writer = CheckpointWriter { bytes: Vec::new(), next: Offset(0), epoch: image.end().epoch, timestamp_ms };
     let voters = VotersRecord { version: 0, voters: voters.to_vec() };
     writer.write(&[
         SnapshotHeaderRecord { version: 0, last_contained_log_timestamp: timestamp_ms }.into(),
@@ -104,27 +104,27 @@ pub fn decode(cluster_id: Uuid, end: LogEnd, bytes: &[u8]) -> Result<Checkpoint,
 }
 
 /// A writer for the batches of a checkpoint.
-struct Writer {
+struct CheckpointWriter {
     bytes: Vec<u8>,
     next: Offset,
     epoch: LeaderEpoch,
     timestamp_ms: i64,
 }
 
-impl Writer {
+impl CheckpointWriter {
     /// Appends `records` in as many batches as they need.
     fn write(&mut self, records: &[Record]) {
-        let mut encoder = Encoder::new(self.timestamp_ms);
+        let mut encoder = BatchEncoder::new(self.timestamp_ms);
         for record in records {
             encoder.push(record);
             if encoder.len() >= BATCH_BYTES {
-                self.finish(std::mem::replace(&mut encoder, Encoder::new(self.timestamp_ms)));
+                self.finish(std::mem::replace(&mut encoder, BatchEncoder::new(self.timestamp_ms)));
             }
         }
         self.finish(encoder);
     }
 
-    fn finish(&mut self, encoder: Encoder) {
+    fn finish(&mut self, encoder: BatchEncoder) {
         let count = encoder.record_count();
         if count > 0 {
             self.bytes.extend(encoder.finish(self.next, self.epoch));

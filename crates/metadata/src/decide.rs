@@ -112,9 +112,9 @@ pub enum Intent {
     AssignReplicasToDirs(AssignReplicasToDirs),
     /// Stores which log directories of a broker have failed or take no new partitions.
     ReportLogDirs(ReportLogDirs),
-    /// Adds access rules, all or none.
+    /// Adds ACLs, all or none.
     CreateAcls(CreateAcls),
-    /// Removes access rules, all or none.
+    /// Removes ACLs, all or none.
     DeleteAcls(DeleteAcls),
 }
 
@@ -169,9 +169,9 @@ pub enum Reply {
     AssignReplicasToDirs(Vec<Result<(), Refusal>>),
     /// Confirms that the state of the log directories is stored.
     ReportLogDirs,
-    /// Confirms that the access rules exist.
+    /// Confirms that the ACLs exist.
     CreateAcls,
-    /// For each filter, the access rules that it matched and that are removed, in the order of the request.
+    /// For each filter, the ACLs that it matched and that are removed, in the order of the request.
     DeleteAcls(Vec<Vec<Arc<Acl>>>),
 }
 

@@ -206,7 +206,7 @@ impl Image {
         &self.scram
     }
 
-    /// Returns the access rules (ACLs) of the cluster. Images share them as long as no rule changes.
+    /// Returns the ACLs of the cluster. Images share them as long as none changes.
     pub fn acls(&self) -> &Arc<Acls> {
         &self.acls
     }

@@ -1,4 +1,4 @@
-//! The life of a broker as the controllers see it: registration, heartbeats, fencing and the controlled stop (KIP-631).
+//! The lifecycle of a broker as the controllers see it: registration, heartbeats, fencing and the controlled stop (KIP-631).
 //!
 //! ```text
 //! register --> fenced <--> unfenced --> permission to stop
@@ -64,7 +64,7 @@ pub enum Action {
     End(End),
 }
 
-/// The fields of a BrokerRegistration request that follow from the life of the broker.
+/// The fields of a BrokerRegistration request that follow from the lifecycle of the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Registration {
     /// The random id of this process.
@@ -115,7 +115,7 @@ pub enum LifeAnswer {
     Nothing,
 }
 
-/// The reason why the life of the broker is over.
+/// The reason why the lifecycle of the broker is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     /// The process was asked to stop.
@@ -133,7 +133,7 @@ pub struct Life {
     node: BrokerId,
     incarnation: Uuid,
     timing: Timing,
-    stage: Stage,
+    stage: LifecycleState,
     /// The epoch of the last registration, of this process or of one that stopped in order.
     epoch: i64,
     /// The end of the applied metadata, and the epoch of this node's registration in them.
@@ -142,7 +142,6 @@ pub struct Life {
     offline_log_dirs: Vec<Uuid>,
     cordoned_log_dirs: Option<Vec<Uuid>>,
     stopping_since: Option<Duration>,
-    /// The time at which the request in flight was sent.
     sent_at: Option<Duration>,
     /// The last heartbeat that the controller accepted.
     accepted: Option<Heartbeat>,
@@ -154,21 +153,21 @@ pub struct Life {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Stage {
+enum LifecycleState {
     Registering { since: Duration, is_first: bool, last_error: i16 },
     Registered { is_fenced: bool },
     Ended(End),
 }
 
 impl Life {
-    /// Begins the life of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process before it,
+    /// Begins the lifecycle of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process before it,
     /// if that stopped in order (`.kafka_cleanshutdown`), otherwise -1.
     pub fn new(node: BrokerId, incarnation: Uuid, previous_epoch: i64, timing: Timing, now: Duration) -> Life {
         Life {
             node,
             incarnation,
             timing,
-            stage: Stage::Registering { since: now, is_first: true, last_error: NONE },
+            stage: LifecycleState::Registering { since: now, is_first: true, last_error: NONE },
             epoch: previous_epoch,
             applied: (Offset(0), NO_EPOCH),
             logs_open: false,
@@ -217,20 +216,22 @@ impl Life {
         self.next_at = self.next_at.min(now);
     }
 
-    /// Begins the controlled stop: the controllers move all leaderships away. The life ends when that is done, or when no
+    /// Begins the controlled stop: the controllers move all leaderships away. The lifecycle ends when that is done, or when no
     /// controller responds.
     pub fn stop(&mut self, now: Duration) {
         match self.stage {
             // A broker that isn't registered has no leaderships to hand over.
-            Stage::Registering { .. } => self.stage = Stage::Ended(End::Stopped { is_permitted: false }),
-            Stage::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
-            Stage::Ended(_) => {}
+            LifecycleState::Registering { .. } => {
+                self.stage = LifecycleState::Ended(End::Stopped { is_permitted: false })
+            }
+            LifecycleState::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
+            LifecycleState::Ended(_) => {}
         }
     }
 
     /// Returns the epoch of the broker's registration; `None` if it isn't registered.
     pub fn epoch(&self) -> Option<i64> {
-        matches!(self.stage, Stage::Registered { .. }).then_some(self.epoch)
+        matches!(self.stage, LifecycleState::Registered { .. }).then_some(self.epoch)
     }
 
     /// Returns whether the applied metadata include the registration of this process. Before that, a log without a partition in
@@ -243,7 +244,7 @@ impl Life {
     /// before.
     pub fn fenced_from(&self) -> Duration {
         match self.stage {
-            Stage::Registered { is_fenced: false } => self.accepted_at + self.timing.session_timeout,
+            LifecycleState::Registered { is_fenced: false } => self.accepted_at + self.timing.session_timeout,
             _ => Duration::ZERO,
         }
     }
@@ -251,7 +252,7 @@ impl Life {
     /// Returns the next step. The caller passes the result of a request to [`Life::received`].
     pub fn next(&mut self, now: Duration) -> Action {
         self.give_up(now);
-        if let Stage::Ended(end) = self.stage {
+        if let LifecycleState::Ended(end) = self.stage {
             return Action::End(end);
         }
         let heartbeat = self.heartbeat();
@@ -267,7 +268,7 @@ impl Life {
         }
         self.sent_at = Some(now);
         match self.stage {
-            Stage::Registered { .. } => {
+            LifecycleState::Registered { .. } => {
                 self.sent = Some(heartbeat.clone());
                 Action::Heartbeat(heartbeat)
             }
@@ -278,22 +279,23 @@ impl Life {
     /// Evaluates the result of a request.
     pub fn received(&mut self, answer: LifeAnswer, now: Duration) {
         match (answer, self.stage) {
-            (LifeAnswer::Registration { error_code, epoch }, Stage::Registering { since, is_first, .. }) => {
+            (LifeAnswer::Registration { error_code, epoch }, LifecycleState::Registering { since, is_first, .. }) => {
                 self.sent_at = None;
                 match error_code {
                     NONE => self.registered(epoch, now),
                     code => match Refusal::of(code) {
-                        Some(refusal) => self.stage = Stage::Ended(End::Refused(refusal)),
+                        Some(refusal) => self.stage = LifecycleState::Ended(End::Refused(refusal)),
                         None => {
-                            self.stage = Stage::Registering { since, is_first, last_error: code };
+                            self.stage = LifecycleState::Registering { since, is_first, last_error: code };
                             self.failed(now);
                         }
                     },
                 }
             }
-            (LifeAnswer::Heartbeat { epoch, error_code, is_fenced, should_shut_down }, Stage::Registered { .. })
-                if epoch == self.epoch =>
-            {
+            (
+                LifeAnswer::Heartbeat { epoch, error_code, is_fenced, should_shut_down },
+                LifecycleState::Registered { .. },
+            ) if epoch == self.epoch => {
                 self.sent_at = None;
                 match error_code {
                     NONE => self.accepted(is_fenced, should_shut_down, now),
@@ -314,7 +316,7 @@ impl Life {
     fn registered(&mut self, epoch: i64, now: Duration) {
         self.epoch = epoch;
         // Each registration begins fenced (KIP-631).
-        self.stage = Stage::Registered { is_fenced: true };
+        self.stage = LifecycleState::Registered { is_fenced: true };
         (self.accepted, self.accepted_at, self.failures) = (None, now, 0);
     }
 
@@ -323,10 +325,10 @@ impl Life {
         let waits = sent.as_ref().is_some_and(|sent| sent.want_shut_down || (is_fenced && !sent.want_fence));
         // The permission counts only if this process has asked for it.
         if should_shut_down && self.stopping_since.is_some() {
-            self.stage = Stage::Ended(End::Stopped { is_permitted: true });
+            self.stage = LifecycleState::Ended(End::Stopped { is_permitted: true });
             return;
         }
-        self.stage = Stage::Registered { is_fenced };
+        self.stage = LifecycleState::Registered { is_fenced };
         (self.accepted, self.accepted_at, self.failures) = (sent, now, 0);
         self.next_at = now + if waits { IMPATIENT } else { self.timing.heartbeat_interval };
     }
@@ -334,8 +336,8 @@ impl Life {
     /// Registers again, because the controllers don't know this registration. A broker that stops has nothing left to hand over.
     fn forgotten(&mut self, now: Duration) {
         self.stage = match self.stopping_since {
-            Some(_) => Stage::Ended(End::Stopped { is_permitted: false }),
-            None => Stage::Registering { since: now, is_first: false, last_error: NONE },
+            Some(_) => LifecycleState::Ended(End::Stopped { is_permitted: false }),
+            None => LifecycleState::Registering { since: now, is_first: false, last_error: NONE },
         };
         self.failed(now);
     }
@@ -347,22 +349,22 @@ impl Life {
         self.next_at = now + pause.min(self.timing.heartbeat_interval / 4);
     }
 
-    /// Ends the life if the time for the registration or for the stop is over.
+    /// Ends the lifecycle if the time for the registration or for the stop is over.
     fn give_up(&mut self, now: Duration) {
         let is_over = |since: Duration, limit: Duration| now >= since + limit;
         match (self.stage, self.stopping_since) {
             // Later the broker waits for as long as there is no controller, unless another process has taken its id.
-            (Stage::Registering { since, is_first, last_error }, _)
+            (LifecycleState::Registering { since, is_first, last_error }, _)
                 if is_over(since, self.timing.registration_timeout)
                     && (is_first || last_error == DUPLICATE_BROKER_REGISTRATION) =>
             {
-                self.stage = Stage::Ended(End::Refused(Refusal::in_time(self.node, last_error)));
+                self.stage = LifecycleState::Ended(End::Refused(Refusal::in_time(self.node, last_error)));
             }
-            (Stage::Registered { .. }, Some(since))
+            (LifecycleState::Registered { .. }, Some(since))
                 if is_over(since, self.timing.stop_timeout)
                     || is_over(since.max(self.accepted_at), self.patience()) =>
             {
-                self.stage = Stage::Ended(End::Stopped { is_permitted: false });
+                self.stage = LifecycleState::Ended(End::Stopped { is_permitted: false });
             }
             _ => {}
         }
@@ -389,7 +391,7 @@ impl Life {
     /// Returns whether `heartbeat` tells the controller more than a newer metadata offset, so that it can't wait.
     fn is_news(&self, heartbeat: &Heartbeat) -> bool {
         match (&self.accepted, self.stage) {
-            (Some(last), Stage::Registered { .. }) => {
+            (Some(last), LifecycleState::Registered { .. }) => {
                 *last != Heartbeat { metadata_offset: last.metadata_offset, ..heartbeat.clone() }
             }
             _ => true,

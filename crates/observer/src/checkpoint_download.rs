@@ -10,14 +10,14 @@ const MAX_BYTES: u64 = i32::MAX as u64;
 
 /// A checkpoint of which the first bytes are here.
 #[derive(Debug)]
-pub(crate) struct Download {
+pub(crate) struct CheckpointDownload {
     id: LogEnd,
     bytes: Vec<u8>,
 }
 
-impl Download {
-    pub(crate) fn new(id: LogEnd) -> Download {
-        Download { id, bytes: Vec::new() }
+impl CheckpointDownload {
+    pub(crate) fn new(id: LogEnd) -> CheckpointDownload {
+        CheckpointDownload { id, bytes: Vec::new() }
     }
 
     /// Returns the end of the log in the checkpoint.

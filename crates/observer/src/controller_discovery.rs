@@ -22,7 +22,7 @@ const EAGER_REQUESTS: u32 = 25;
 
 /// The controller to ask next, and what is known about the active one.
 #[derive(Debug)]
-pub(crate) struct Lookup {
+pub(crate) struct ControllerDiscovery {
     bootstrap: Vec<Address>,
     /// The members of the quorum as the log names them; empty in a cluster whose `kraft.version` is 0.
     voters: Vec<Address>,
@@ -39,10 +39,10 @@ pub(crate) struct Lookup {
     not_before: Duration,
 }
 
-impl Lookup {
-    pub(crate) fn new(bootstrap: Vec<Address>) -> Lookup {
+impl ControllerDiscovery {
+    pub(crate) fn new(bootstrap: Vec<Address>) -> ControllerDiscovery {
         assert!(!bootstrap.is_empty(), "the configuration names a controller");
-        Lookup {
+        ControllerDiscovery {
             bootstrap,
             voters: Vec::new(),
             turn: 0,

@@ -71,19 +71,19 @@ pub enum Setback {
 
 /// A failure within a step of the observer.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub(crate) enum FetchFailure {
     Fatal(Fatal),
     Setback(Setback),
 }
 
-impl<E: Into<Fatal>> From<E> for Failure {
-    fn from(error: E) -> Failure {
-        Failure::Fatal(error.into())
+impl<E: Into<Fatal>> From<E> for FetchFailure {
+    fn from(error: E) -> FetchFailure {
+        FetchFailure::Fatal(error.into())
     }
 }
 
-impl From<Setback> for Failure {
-    fn from(setback: Setback) -> Failure {
-        Failure::Setback(setback)
+impl From<Setback> for FetchFailure {
+    fn from(setback: Setback) -> FetchFailure {
+        FetchFailure::Setback(setback)
     }
 }

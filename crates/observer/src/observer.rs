@@ -1,8 +1,8 @@
 //! The observer: it turns the responses of controllers into images of the cluster metadata.
 //!
 //! ```text
-//! Fetch          records --> Tail --(below the high watermark)--> Staged --(no transaction is open)--> Image
-//! FetchSnapshot  parts --> Download --(complete)----------------------------------------------------> Image
+//! Fetch          UncommittedBatches --(below the high watermark)--> TransactionBuffer --(none is open)--> Image
+//! FetchSnapshot  CheckpointDownload --(complete)--------------------------------------------------------> Image
 //! ```
 //!
 //! The observer returns an image only when that has all records below the high watermark. Nobody sees the past that a replay goes
@@ -15,13 +15,13 @@ use metadata::checkpoint::{self, CheckpointError};
 use metadata::{Batch, DecodeError, Image, LogEnd, Record};
 use record::{BrokerId, Offset, Uuid};
 
-use crate::checkpoint_download::Download;
-use crate::controller_discovery::Lookup;
-use crate::error::{Failure, Fatal, Setback};
+use crate::checkpoint_download::CheckpointDownload;
+use crate::controller_discovery::ControllerDiscovery;
+use crate::error::{Fatal, FetchFailure, Setback};
 use crate::error_codes::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
 use crate::fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, SnapshotAnswer, Wanted};
-use crate::transaction_buffer::Staged;
-use crate::uncommitted_batches::Tail;
+use crate::transaction_buffer::TransactionBuffer;
+use crate::uncommitted_batches::UncommittedBatches;
 
 /// The high watermark before any response has one.
 const UNKNOWN: Offset = Offset(-1);
@@ -30,16 +30,16 @@ const UNKNOWN: Offset = Offset(-1);
 /// response to [`Observer::receive`].
 #[derive(Debug)]
 pub struct Observer {
-    lookup: Lookup,
+    discovery: ControllerDiscovery,
     image: Arc<Image>,
     /// The end of the image that was returned last.
     returned: LogEnd,
-    tail: Tail,
-    staged: Staged,
+    tail: UncommittedBatches,
+    staged: TransactionBuffer,
     high_watermark: Offset,
     /// The topics that were deleted since the image that was returned last.
     removed_topics: Vec<Uuid>,
-    download: Option<Download>,
+    download: Option<CheckpointDownload>,
 }
 
 /// The effects of a response.
@@ -61,11 +61,11 @@ impl Observer {
     /// If `bootstrap` is empty.
     pub fn new(cluster_id: Uuid, bootstrap: Vec<Address>) -> Observer {
         Observer {
-            lookup: Lookup::new(bootstrap),
+            discovery: ControllerDiscovery::new(bootstrap),
             image: Arc::new(Image::new(cluster_id)),
             returned: LogEnd::START,
-            tail: Tail::new(LogEnd::START),
-            staged: Staged::default(),
+            tail: UncommittedBatches::new(LogEnd::START),
+            staged: TransactionBuffer::default(),
             high_watermark: UNKNOWN,
             removed_topics: Vec::new(),
             download: None,
@@ -79,16 +79,16 @@ impl Observer {
             None => Wanted::Log { end: self.tail.end(), high_watermark: self.high_watermark },
         };
         FetchPosition {
-            controller: self.lookup.address().clone(),
-            not_before: self.lookup.not_before(),
-            leader_epoch: self.lookup.epoch(),
+            controller: self.discovery.address().clone(),
+            not_before: self.discovery.not_before(),
+            leader_epoch: self.discovery.epoch(),
             wanted,
         }
     }
 
     /// Returns the node id and the address of the active controller; `None` while the observer searches for it.
     pub fn controller(&self) -> Option<(BrokerId, &Address)> {
-        self.lookup.active().map(|id| (id, self.lookup.address()))
+        self.discovery.active().map(|id| (id, self.discovery.address()))
     }
 
     /// Evaluates the response to the last request.
@@ -103,9 +103,9 @@ impl Observer {
         };
         let setback = match outcome {
             Ok(()) => None,
-            Err(Failure::Fatal(fatal)) => return Err(fatal),
-            Err(Failure::Setback(setback)) => {
-                self.lookup.search(now);
+            Err(FetchFailure::Fatal(fatal)) => return Err(fatal),
+            Err(FetchFailure::Setback(setback)) => {
+                self.discovery.search(now);
                 Some(setback)
             }
         };
@@ -115,8 +115,8 @@ impl Observer {
         Ok(Progress { image, removed_topics, setback })
     }
 
-    fn fetched(&mut self, answer: &FetchAnswer<'_>, now: Duration) -> Result<(), Failure> {
-        if !self.lookup.answered(answer.error_code, &answer.leader, now)? {
+    fn fetched(&mut self, answer: &FetchAnswer<'_>, now: Duration) -> Result<(), FetchFailure> {
+        if !self.discovery.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
         // The controller has answered from its log, which makes an unfinished download obsolete.
@@ -135,7 +135,7 @@ impl Observer {
         Ok(stored?)
     }
 
-    fn truncate(&mut self, diverging: LogEnd) -> Result<(), Failure> {
+    fn truncate(&mut self, diverging: LogEnd) -> Result<(), FetchFailure> {
         let (before, applied) = (self.tail.end(), self.tail.start().offset);
         // Applied records were committed. A controller without them has lost data, and an image can't go back.
         self.tail.truncate(diverging).map_err(|to| Fatal::Truncated { to, applied })?;
@@ -152,7 +152,7 @@ impl Observer {
         let Some(batch) = self.staged.take(self.image.end().offset) else { return Ok(()) };
         for record in &batch.records {
             match record {
-                Record::Voters(quorum) => self.lookup.learn(&quorum.voters),
+                Record::Voters(quorum) => self.discovery.learn(&quorum.voters),
                 Record::RemoveTopic(removed) => self.removed_topics.push(removed.topic_id),
                 _ => {}
             }
@@ -162,7 +162,7 @@ impl Observer {
         Ok(())
     }
 
-    fn begin_download(&mut self, id: LogEnd) -> Result<(), Failure> {
+    fn begin_download(&mut self, id: LogEnd) -> Result<(), FetchFailure> {
         let applied = self.tail.start();
         if id.offset <= Offset(0) || id == applied {
             return Err(Setback::NoProgress(applied.offset).into());
@@ -171,17 +171,17 @@ impl Observer {
         if id.offset <= applied.offset {
             return Err(Fatal::Truncated { to: id.offset, applied: applied.offset }.into());
         }
-        self.download = Some(Download::new(id));
+        self.download = Some(CheckpointDownload::new(id));
         Ok(())
     }
 
-    fn downloaded(&mut self, answer: &SnapshotAnswer<'_>, now: Duration) -> Result<(), Failure> {
+    fn downloaded(&mut self, answer: &SnapshotAnswer<'_>, now: Duration) -> Result<(), FetchFailure> {
         let is_gone = matches!(answer.error_code, SNAPSHOT_NOT_FOUND | POSITION_OUT_OF_RANGE);
         // The controller of another epoch can have other bytes under the same id.
-        if is_gone || answer.leader.epoch > self.lookup.epoch() {
+        if is_gone || answer.leader.epoch > self.discovery.epoch() {
             self.download = None;
         }
-        if !self.lookup.answered(answer.error_code, &answer.leader, now)? {
+        if !self.discovery.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
         let Some(mut download) = self.download.take() else { return Err(Setback::WrongPart(answer.id).into()) };
@@ -193,7 +193,7 @@ impl Observer {
     }
 
     /// Replaces the image by that of a complete checkpoint.
-    fn restore(&mut self, download: &Download) -> Result<(), Failure> {
+    fn restore(&mut self, download: &CheckpointDownload) -> Result<(), FetchFailure> {
         let id = download.id();
         let checkpoint = match checkpoint::decode(self.image.cluster_id(), id, download.bytes()) {
             Ok(checkpoint) => checkpoint,
@@ -202,10 +202,10 @@ impl Observer {
             Err(CheckpointError::Apply(error)) => return Err(error.into()),
             Err(_) => return Err(Setback::WrongPart(id).into()),
         };
-        self.lookup.learn(&checkpoint.voters);
+        self.discovery.learn(&checkpoint.voters);
         self.image = Arc::new(checkpoint.image);
         // The checkpoint replaces everything before it, an open transaction too.
-        (self.tail, self.staged) = (Tail::new(id), Staged::default());
+        (self.tail, self.staged) = (UncommittedBatches::new(id), TransactionBuffer::default());
         // The next response comes at once and tells how much is missing after the checkpoint.
         self.high_watermark = UNKNOWN;
         Ok(())

@@ -5,7 +5,7 @@ use metadata::{Image, LogEnd, batches};
 use record::Uuid;
 
 use crate::error::Fatal;
-use crate::transaction_buffer::Staged;
+use crate::transaction_buffer::TransactionBuffer;
 
 /// The reason why a metadata log can't be added up.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -34,7 +34,7 @@ pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> R
         Some((end, bytes)) => checkpoint::decode(cluster_id, end, bytes)?.image,
         None => Image::new(cluster_id),
     };
-    let (mut staged, mut end) = (Staged::default(), image.end());
+    let (mut staged, mut end) = (TransactionBuffer::default(), image.end());
     for batch in batches(log) {
         let batch = batch.map_err(Fatal::from)?;
         if batch.base_offset != end.offset {

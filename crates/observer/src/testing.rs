@@ -12,7 +12,7 @@ use crate::{Fatal, Observer, Progress};
 pub(crate) const CLUSTER: Uuid = Uuid([7; 16]);
 
 /// The state of the quorum. The port of a controller is its node id.
-pub(crate) struct Quorum {
+pub(crate) struct FakeQuorum {
     /// The encoded batches of the active controller, with the end of the log after each.
     pub(crate) log: Vec<(LogEnd, Vec<u8>)>,
     pub(crate) high_watermark: Offset,
@@ -23,15 +23,22 @@ pub(crate) struct Quorum {
     pub(crate) max_bytes: usize,
 }
 
-impl Quorum {
-    pub(crate) fn new() -> Quorum {
+impl FakeQuorum {
+    pub(crate) fn new() -> FakeQuorum {
         let (log, checkpoint) = (Vec::new(), None);
-        Quorum { log, high_watermark: Offset(0), leader: 1, epoch: LeaderEpoch(1), checkpoint, max_bytes: usize::MAX }
+        FakeQuorum {
+            log,
+            high_watermark: Offset(0),
+            leader: 1,
+            epoch: LeaderEpoch(1),
+            checkpoint,
+            max_bytes: usize::MAX,
+        }
     }
 
     /// Returns a quorum whose active controller has `log`, the content of a segment, all of it committed.
-    pub(crate) fn with_log(log: &[u8]) -> Quorum {
-        let mut quorum = Quorum::new();
+    pub(crate) fn with_log(log: &[u8]) -> FakeQuorum {
+        let mut quorum = FakeQuorum::new();
         for batch in record::batches(log) {
             let batch = batch.expect("the log is valid");
             let end = LogEnd { offset: batch.header().next_offset(), epoch: batch.header().partition_leader_epoch };

@@ -11,7 +11,7 @@ use crate::error::Fatal;
 
 /// The records of all committed batches that the image doesn't contain.
 #[derive(Debug, Default)]
-pub(crate) struct Staged {
+pub(crate) struct TransactionBuffer {
     records: Vec<Record>,
     /// The index in `records` of the BeginTransaction whose end hasn't come yet.
     begun: Option<usize>,
@@ -22,7 +22,7 @@ pub(crate) struct Staged {
     timestamp_ms: i64,
 }
 
-impl Staged {
+impl TransactionBuffer {
     /// Appends the records of the next committed batch.
     pub(crate) fn push(&mut self, batch: Batch) -> Result<(), Fatal> {
         let (base_offset, end, timestamp_ms) = (batch.base_offset, batch.end(), batch.timestamp_ms);

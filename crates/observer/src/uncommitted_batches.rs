@@ -12,22 +12,22 @@ const MAX_BYTES: usize = 64 << 20;
 
 /// The batches after `start`, which is the end of those that were taken out.
 #[derive(Debug)]
-pub(crate) struct Tail {
+pub(crate) struct UncommittedBatches {
     start: LogEnd,
-    batches: VecDeque<Stored>,
+    batches: VecDeque<FetchedBatch>,
     bytes: usize,
 }
 
 /// One encoded batch, whose checksum was right, with the end of the log after it.
 #[derive(Debug)]
-struct Stored {
+struct FetchedBatch {
     end: LogEnd,
     bytes: Vec<u8>,
 }
 
-impl Tail {
-    pub(crate) fn new(start: LogEnd) -> Tail {
-        Tail { start, batches: VecDeque::new(), bytes: 0 }
+impl UncommittedBatches {
+    pub(crate) fn new(start: LogEnd) -> UncommittedBatches {
+        UncommittedBatches { start, batches: VecDeque::new(), bytes: 0 }
     }
 
     /// Returns the end of the batches that were taken out.
@@ -64,13 +64,13 @@ impl Tail {
             }
             self.bytes += batch.bytes().len();
             let end = LogEnd { offset: header.next_offset(), epoch };
-            self.batches.push_back(Stored { end, bytes: batch.bytes().to_vec() });
+            self.batches.push_back(FetchedBatch { end, bytes: batch.bytes().to_vec() });
         }
         if self.end() == before && !records.is_empty() { Err(Setback::NoProgress(before.offset)) } else { Ok(()) }
     }
 
     /// Removes the batches that the controller's log doesn't have, which ends epoch `diverging.epoch` at `diverging.offset`.
-    /// Returns the offset to truncate to as an error if that is below [`Tail::start`].
+    /// Returns the offset to truncate to as an error if that is below [`UncommittedBatches::start`].
     pub(crate) fn truncate(&mut self, diverging: LogEnd) -> Result<(), Offset> {
         let common = self.batches.iter().rev().map(|batch| batch.end).find(|end| end.epoch <= diverging.epoch);
         // The logs agree at most up to the earlier of the two ends of that epoch (KIP-101).

@@ -10,7 +10,7 @@ use record::BrokerId;
 use record::planted::{self, Bug};
 
 use super::{Controller, Effects, Now, TICK, check_epoch};
-use crate::failure_detection::broker_sessions::Transition;
+use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
 use crate::failure_detection::probe::{Probe, ProbeTarget};
 use crate::request::{Answer, Refused, Request};
@@ -20,7 +20,7 @@ impl Controller {
     /// controller work;
     /// `None` while the controller needs no ticks.
     pub fn due_at(&self) -> Option<Duration> {
-        self.needs_ticks().then(|| self.succession.due_at().map_or(self.next_tick, |at| at.min(self.next_tick)))
+        self.needs_ticks().then(|| self.failover.due_at().map_or(self.next_tick, |at| at.min(self.next_tick)))
     }
 
     /// Makes a tick if one is due, and returns whether it was. The owner calls this before each piece of work, however
@@ -43,7 +43,7 @@ impl Controller {
     /// Passes a message from another controller to the quorum. [`Controller::work`] must follow.
     pub fn receive(&mut self, message: Message, now: Now) -> Result<(), StepError> {
         let sender = message.from().node;
-        self.suspicions.heard(sender, now.monotonic);
+        self.detector.heard(sender, now.monotonic);
         if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender)
             && !planted::is(Bug::FormerLeaderStaysSilent)
         {
@@ -63,17 +63,17 @@ impl Controller {
 
     /// Takes the result of a probe of `node`. [`Controller::work`] must follow, unless the node has answered.
     pub fn probed(&mut self, node: BrokerId, probe: Probe, now: Now) {
-        self.suspicions.probed(node, probe, &self.quorum.image(), now.monotonic);
+        self.detector.probed(node, probe, &self.quorum.image(), now.monotonic);
         // A refusal counts only from a node that has answered before.
-        if probe == Probe::Refused && self.suspicions.refuses(node) {
-            self.succession.refused(node, &mut self.quorum, &self.suspicions, now.monotonic);
+        if probe == Probe::Refused && self.detector.refuses(node) {
+            self.failover.refused(node, &mut self.quorum, &self.detector, now.monotonic);
         }
     }
 
     /// Tells the upkeep which brokers are in service.
     pub(super) fn watch_brokers(&mut self, now: Now) {
         let image = self.quorum.image();
-        self.upkeep.observe(&image, &self.suspicions.suspects(&image), now.monotonic);
+        self.upkeep.observe(&image, &self.detector.suspects(&image), now.monotonic);
     }
 
     /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
@@ -94,9 +94,9 @@ impl Controller {
             Request::Heartbeat(heartbeat) => {
                 // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
-                self.suspicions.heard(heartbeat.broker, now.monotonic);
+                self.detector.heard(heartbeat.broker, now.monotonic);
                 // The session is renewed even if the heartbeat must wait for a decision.
-                let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == Transition::None;
+                let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == BrokerTransition::None;
                 Ok(is_routine.then(|| Answer::Heartbeat(self.sessions.reply(&image, heartbeat))))
             }
             Request::Change(report) => match metadata::decide(&image, &self.replicas, report) {
@@ -112,7 +112,7 @@ impl Controller {
     /// Returns the end of the log with that change; `None` if nothing changes.
     pub(super) fn replace_suspects(&mut self, now: Now) -> Option<LogEnd> {
         let image = self.quorum.image();
-        let present = (self.suspicions.suspects(&image), image.end());
+        let present = (self.detector.suspects(&image), image.end());
         // The decision visits all partitions, so it runs only if the suspects or the metadata have changed.
         let is_new = self.replaced != present;
         self.replaced = present;
@@ -126,7 +126,7 @@ impl Controller {
         // The change itself is no reason to look again.
         self.replaced.1 = end;
         for &broker in &self.replaced.0 {
-            let sign = if self.suspicions.refuses(broker) { "refuses connections" } else { "is silent" };
+            let sign = if self.detector.refuses(broker) { "refuses connections" } else { "is silent" };
             tracing::warn!(broker = broker.0, partitions, "the broker {sign}; other replicas in sync take over");
             self.sessions.depose(broker, end.offset);
         }

@@ -38,7 +38,7 @@ pub struct HeartbeatReply {
 
 /// The change of a broker's state that follows from a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Transition {
+pub enum BrokerTransition {
     /// The broker stays in its state.
     None,
     /// The broker is fenced: it leads no more partitions.
@@ -58,7 +58,7 @@ enum BrokerState {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Session {
+struct BrokerSession {
     epoch: i64,
     last_heartbeat: Duration,
     applied: Offset,
@@ -72,17 +72,17 @@ struct Session {
 
 /// The sessions of all brokers with this controller, while it is the active one.
 #[derive(Debug)]
-pub struct Sessions {
+pub struct BrokerSessions {
     /// The id of the broker that runs in the same process and needs no heartbeats; [`BrokerId::NONE`] if there is none.
     own: BrokerId,
     timeout: Duration,
-    brokers: BTreeMap<BrokerId, Session>,
+    brokers: BTreeMap<BrokerId, BrokerSession>,
 }
 
-impl Sessions {
+impl BrokerSessions {
     /// Creates the sessions for a controller on the node `own`. A broker without a heartbeat for `timeout` is fenced.
-    pub fn new(own: BrokerId, timeout: Duration) -> Sessions {
-        Sessions { own, timeout, brokers: BTreeMap::new() }
+    pub fn new(own: BrokerId, timeout: Duration) -> BrokerSessions {
+        BrokerSessions { own, timeout, brokers: BTreeMap::new() }
     }
 
     /// Gives each broker that isn't fenced a fresh session. A new active controller calls this before its first decision.
@@ -94,7 +94,8 @@ impl Sessions {
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             let heard_at = former.filter(|(node, _)| *node == broker.id).map_or(now, |(_, heard_at)| heard_at);
             // The former controller may have taken leaderships from any broker, up to its last decision.
-            let session = Session { deposed_at: image.end().offset, ..Session::new(broker.epoch, heard_at) };
+            let session =
+                BrokerSession { deposed_at: image.end().offset, ..BrokerSession::new(broker.epoch, heard_at) };
             self.brokers.insert(broker.id, session);
         }
     }
@@ -112,27 +113,27 @@ impl Sessions {
     }
 
     /// Handles a heartbeat that belongs to the present registration of its broker. Returns the transition that the controller must
-    /// commit before it answers with [`Sessions::reply`].
-    pub fn beat(&mut self, image: &Image, heartbeat: &Heartbeat, now: Duration) -> Transition {
-        let session = self.brokers.entry(heartbeat.broker).or_insert_with(|| Session::new(heartbeat.epoch, now));
+    /// commit before it answers with [`BrokerSessions::reply`].
+    pub fn beat(&mut self, image: &Image, heartbeat: &Heartbeat, now: Duration) -> BrokerTransition {
+        let session = self.brokers.entry(heartbeat.broker).or_insert_with(|| BrokerSession::new(heartbeat.epoch, now));
         // A new process has applied nothing of what the former one knew.
         if session.epoch != heartbeat.epoch {
-            *session = Session::new(heartbeat.epoch, now);
+            *session = BrokerSession::new(heartbeat.epoch, now);
         }
         (session.last_heartbeat, session.applied) = (now, heartbeat.applied);
         let wants_out = heartbeat.wants_fence || heartbeat.wants_shut_down;
         match state_of(image, heartbeat.broker) {
             // The epoch is the offset of the registration. A broker that has applied it knows its partitions (KIP-631).
-            BrokerState::Fenced if !wants_out && heartbeat.applied.0 >= heartbeat.epoch => Transition::Unfence,
-            BrokerState::Serving if heartbeat.wants_shut_down => Transition::BeginShutDown,
-            BrokerState::Serving | BrokerState::ShuttingDown if heartbeat.wants_fence => Transition::Fence,
+            BrokerState::Fenced if !wants_out && heartbeat.applied.0 >= heartbeat.epoch => BrokerTransition::Unfence,
+            BrokerState::Serving if heartbeat.wants_shut_down => BrokerTransition::BeginShutDown,
+            BrokerState::Serving | BrokerState::ShuttingDown if heartbeat.wants_fence => BrokerTransition::Fence,
             // The broker ends when it reads the answer, so nobody should wait until its session expires.
             BrokerState::ShuttingDown
                 if heartbeat.wants_shut_down && self.all_know_new_leaders(image, heartbeat.broker) =>
             {
-                Transition::Fence
+                BrokerTransition::Fence
             }
-            BrokerState::Fenced | BrokerState::Serving | BrokerState::ShuttingDown => Transition::None,
+            BrokerState::Fenced | BrokerState::Serving | BrokerState::ShuttingDown => BrokerTransition::None,
         }
     }
 
@@ -169,7 +170,7 @@ impl Sessions {
     /// Returns a broker that sent no heartbeat for the session time-out, with the epoch of its registration; `None` if all are
     /// alive. The controller fences it.
     pub fn expired(&self, image: &Image, now: Duration) -> Option<(BrokerId, i64)> {
-        let is_expired = |(id, session): &(&BrokerId, &Session)| {
+        let is_expired = |(id, session): &(&BrokerId, &BrokerSession)| {
             **id != self.own
                 && now.saturating_sub(session.last_heartbeat) >= self.timeout
                 // The session of a former process must not fence the one that has registered since.
@@ -180,7 +181,7 @@ impl Sessions {
 
     /// Returns whether `broker` has sent a heartbeat within the session time-out. The controller's own broker is always alive.
     pub fn is_alive(&self, broker: BrokerId, now: Duration) -> bool {
-        let beats = |session: &Session| now.saturating_sub(session.last_heartbeat) < self.timeout;
+        let beats = |session: &BrokerSession| now.saturating_sub(session.last_heartbeat) < self.timeout;
         broker == self.own || self.brokers.get(&broker).is_some_and(beats)
     }
 
@@ -190,9 +191,9 @@ impl Sessions {
     }
 }
 
-impl Session {
-    fn new(epoch: i64, now: Duration) -> Session {
-        Session { epoch, last_heartbeat: now, applied: Offset(-1), moved_at: None, deposed_at: Offset(0) }
+impl BrokerSession {
+    fn new(epoch: i64, now: Duration) -> BrokerSession {
+        BrokerSession { epoch, last_heartbeat: now, applied: Offset(-1), moved_at: None, deposed_at: Offset(0) }
     }
 }
 

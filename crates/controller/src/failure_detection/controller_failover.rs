@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorum::Quorum;
 use record::{BrokerId, LeaderEpoch};
 
-use super::detector::Suspicions;
+use super::detector::FailureDetector;
 
 /// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s. A controller
 /// that is stuck for longer, for example on its disk, is replaced.
@@ -18,19 +18,19 @@ const TURN: Duration = Duration::from_millis(50);
 /// The time for which a vote that has begun is left alone. It includes a sync on the candidate and one on each voter.
 const VOTE: Duration = Duration::from_millis(400);
 /// The time after which only Raft's own timeouts start elections again.
-const HURRY_MAX: Duration = Duration::from_millis(1500);
+const FAST_ELECTION_MAX: Duration = Duration::from_millis(1500);
 
 /// The state by which one member of the quorum departs from Raft's own timeouts.
 #[derive(Debug, Default)]
-pub(crate) struct Succession {
+pub(crate) struct ControllerFailover {
     /// The number of ticks by which the present election timeout has grown.
     prolonged: u32,
-    hurry: Option<Hurry>,
+    election: Option<FastElection>,
 }
 
 /// The search for the successor of a dead leader.
 #[derive(Debug)]
-struct Hurry {
+struct FastElection {
     dead: BrokerId,
     /// The epoch in which the dead node led.
     led_in: LeaderEpoch,
@@ -43,13 +43,13 @@ struct Hurry {
     ends_at: Duration,
 }
 
-impl Succession {
+impl ControllerFailover {
     /// Advances the clock of the quorum by a tick. Its election timeout doesn't pass while the awaited processes run:
     /// that of the leader, or on the leader those of a majority.
-    pub(crate) fn tick(&mut self, quorum: &mut Quorum, suspicions: &Suspicions) {
+    pub(crate) fn tick(&mut self, quorum: &mut Quorum, detector: &FailureDetector) {
         if !quorum.nears_timeout() {
             self.prolonged = 0;
-        } else if self.prolonged < PATIENCE_TICKS && awaited_run(quorum, suspicions) {
+        } else if self.prolonged < PATIENCE_TICKS && awaited_run(quorum, detector) {
             self.prolonged += 1;
             quorum.prolong_timeout();
         }
@@ -57,9 +57,9 @@ impl Succession {
     }
 
     /// Reacts to the refusal of `node`. Its followers elect a successor, and a leader without a majority steps down.
-    pub(crate) fn refused(&mut self, node: BrokerId, quorum: &mut Quorum, suspicions: &Suspicions, now: Duration) {
+    pub(crate) fn refused(&mut self, node: BrokerId, quorum: &mut Quorum, detector: &FailureDetector, now: Duration) {
         let (own, voters) = (quorum.member().node, quorum.voters());
-        let mut left: Vec<_> = voters.iter().map(|voter| voter.node).filter(|id| !suspicions.refuses(*id)).collect();
+        let mut left: Vec<_> = voters.iter().map(|voter| voter.node).filter(|id| !detector.refuses(*id)).collect();
         // All voters compute the same order, and so take turns without a message.
         left.sort_unstable();
         let Some(rank) = left.iter().position(|id| *id == own) else { return };
@@ -69,47 +69,48 @@ impl Succession {
         } else if quorum.leader() == Some(node) {
             tracing::info!(node = node.0, "the active controller refuses connections; electing another one");
             let (epoch, own_turn, round) = (quorum.epoch(), TURN * rank as u32, TURN * left.len() as u32);
-            let (campaigns_at, ends_at) = (now + FIRST_PAUSE + own_turn, now + HURRY_MAX);
-            self.hurry = Some(Hurry { dead: node, led_in: epoch, epoch, own_turn, round, campaigns_at, ends_at });
+            let (campaigns_at, ends_at) = (now + FIRST_PAUSE + own_turn, now + FAST_ELECTION_MAX);
+            self.election =
+                Some(FastElection { dead: node, led_in: epoch, epoch, own_turn, round, campaigns_at, ends_at });
         }
     }
 
     /// Makes this member a candidate if its leader is dead and it is its turn.
-    pub(crate) fn advance(&mut self, quorum: &mut Quorum, suspicions: &Suspicions, now: Duration) {
-        let Some(hurry) = &mut self.hurry else { return };
+    pub(crate) fn advance(&mut self, quorum: &mut Quorum, detector: &FailureDetector, now: Duration) {
+        let Some(election) = &mut self.election else { return };
         // A message that the leader sent before its death makes it the leader again.
         let has_successor =
-            quorum.leader().is_some_and(|leader| (leader, quorum.epoch()) != (hurry.dead, hurry.led_in));
-        if has_successor || !suspicions.refuses(hurry.dead) || now >= hurry.ends_at {
-            self.hurry = None;
+            quorum.leader().is_some_and(|leader| (leader, quorum.epoch()) != (election.dead, election.led_in));
+        if has_successor || !detector.refuses(election.dead) || now >= election.ends_at {
+            self.election = None;
             return;
         }
         // Otherwise this member would ignore the other candidates for a whole election timeout.
         quorum.forget_leader();
         // A new epoch shows a vote in progress, which another candidacy would spoil.
-        if quorum.epoch() != hurry.epoch {
-            (hurry.epoch, hurry.campaigns_at) = (quorum.epoch(), now + VOTE + hurry.own_turn);
+        if quorum.epoch() != election.epoch {
+            (election.epoch, election.campaigns_at) = (quorum.epoch(), now + VOTE + election.own_turn);
         }
-        if now >= hurry.campaigns_at {
-            hurry.campaigns_at = now + hurry.round;
+        if now >= election.campaigns_at {
+            election.campaigns_at = now + election.round;
             if let Err(error) = quorum.campaign() {
                 tracing::debug!(%error, "this controller can't be a candidate now");
             }
         }
     }
 
-    /// Returns the time at which [`Succession::advance`] has something to do; `None` while the leader lives.
+    /// Returns the time at which [`ControllerFailover::advance`] has something to do; `None` while the leader lives.
     pub(crate) fn due_at(&self) -> Option<Duration> {
-        self.hurry.as_ref().map(|hurry| hurry.campaigns_at)
+        self.election.as_ref().map(|election| election.campaigns_at)
     }
 }
 
-fn awaited_run(quorum: &Quorum, suspicions: &Suspicions) -> bool {
+fn awaited_run(quorum: &Quorum, detector: &FailureDetector) -> bool {
     match quorum.followed_leader() {
-        Some((leader, _)) => suspicions.runs(leader),
+        Some((leader, _)) => detector.runs(leader),
         None => {
             let voters = quorum.voters();
-            let others = voters.iter().filter(|voter| suspicions.runs(voter.node)).count();
+            let others = voters.iter().filter(|voter| detector.runs(voter.node)).count();
             // This node doesn't probe itself, and counts as one.
             2 * (others + 1) > voters.len()
         }

@@ -27,14 +27,14 @@ const STRAGGLERS: Duration = Duration::from_millis(250);
 
 /// The knowledge of one controller about the processes of other nodes.
 #[derive(Debug)]
-pub(crate) struct Suspicions {
+pub(crate) struct FailureDetector {
     /// `false` if silence makes no suspects, because the operator has chosen a session timeout.
     suspects_silent: bool,
-    nodes: BTreeMap<BrokerId, Contact>,
+    nodes: BTreeMap<BrokerId, NodeLiveness>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Contact {
+enum NodeLiveness {
     /// The node has answered a probe. `unanswered` is the number of probes since its last sign of life.
     Trusted { unanswered: u32 },
     /// The node has given no sign of life for too long.
@@ -43,20 +43,20 @@ enum Contact {
     Refusing { since: Duration },
 }
 
-impl Suspicions {
-    pub(crate) fn new(suspects_silent: bool) -> Suspicions {
-        Suspicions { suspects_silent, nodes: BTreeMap::new() }
+impl FailureDetector {
+    pub(crate) fn new(suspects_silent: bool) -> FailureDetector {
+        FailureDetector { suspects_silent, nodes: BTreeMap::new() }
     }
 
     /// Takes the result of a probe. `image` tells how many brokers there are.
     pub(crate) fn probed(&mut self, node: BrokerId, probe: Probe, image: &Image, now: Duration) {
         let next = match (probe, self.nodes.get(&node)) {
-            (Probe::Answered, _) => Contact::Trusted { unanswered: 0 },
+            (Probe::Answered, _) => NodeLiveness::Trusted { unanswered: 0 },
             // A node that has never answered may lie behind a firewall, and stays unknown.
-            (Probe::Refused, Some(_)) => Contact::Refusing { since: now },
-            (Probe::Unanswered, Some(&Contact::Trusted { unanswered })) => match unanswered.saturating_add(1) {
-                unanswered if self.is_too_long(unanswered, image) => Contact::Silent,
-                unanswered => Contact::Trusted { unanswered },
+            (Probe::Refused, Some(_)) => NodeLiveness::Refusing { since: now },
+            (Probe::Unanswered, Some(&NodeLiveness::Trusted { unanswered })) => match unanswered.saturating_add(1) {
+                unanswered if self.is_too_long(unanswered, image) => NodeLiveness::Silent,
+                unanswered => NodeLiveness::Trusted { unanswered },
             },
             _ => return,
         };
@@ -70,8 +70,9 @@ impl Suspicions {
     /// Returns whether several brokers have fallen silent, and more than a third of those in service.
     fn are_many_quiet(&self, image: &Image) -> bool {
         let serving = || image.brokers().filter(|broker| !broker.fenced);
-        let is_quiet =
-            |id| matches!(self.nodes.get(&id), Some(Contact::Silent | Contact::Trusted { unanswered: QUIET.. }));
+        let is_quiet = |id| {
+            matches!(self.nodes.get(&id), Some(NodeLiveness::Silent | NodeLiveness::Trusted { unanswered: QUIET.. }))
+        };
         let quiet = serving().filter(|broker| is_quiet(broker.id)).count();
         quiet > 1 && 3 * quiet > serving().count()
     }
@@ -80,30 +81,30 @@ impl Suspicions {
     /// a suspect, probes have misjudged the node, and don't count until it answers one again.
     pub(crate) fn heard(&mut self, node: BrokerId, now: Duration) {
         match self.nodes.get_mut(&node) {
-            Some(Contact::Trusted { unanswered }) => *unanswered = 0,
-            Some(Contact::Refusing { since }) if now < *since + STRAGGLERS => {}
-            Some(Contact::Refusing { .. } | Contact::Silent) => drop(self.nodes.remove(&node)),
+            Some(NodeLiveness::Trusted { unanswered }) => *unanswered = 0,
+            Some(NodeLiveness::Refusing { since }) if now < *since + STRAGGLERS => {}
+            Some(NodeLiveness::Refusing { .. } | NodeLiveness::Silent) => drop(self.nodes.remove(&node)),
             None => {}
         }
     }
 
     /// Returns whether the process of `node` has given a sign of life a moment ago.
     pub(crate) fn runs(&self, node: BrokerId) -> bool {
-        matches!(self.nodes.get(&node), Some(Contact::Trusted { unanswered: ..DOUBT }))
+        matches!(self.nodes.get(&node), Some(NodeLiveness::Trusted { unanswered: ..DOUBT }))
     }
 
     /// Returns whether `node` has closed its connection and refuses new ones.
     pub(crate) fn refuses(&self, node: BrokerId) -> bool {
-        matches!(self.nodes.get(&node), Some(Contact::Refusing { .. }))
+        matches!(self.nodes.get(&node), Some(NodeLiveness::Refusing { .. }))
     }
 
     /// Returns the brokers that have probably failed and aren't fenced yet, in the order of their ids.
     pub(crate) fn suspects(&self, image: &Image) -> Vec<BrokerId> {
-        let is_suspect = |broker: &Broker, contact: &Contact| match contact {
-            Contact::Trusted { .. } => false,
+        let is_suspect = |broker: &Broker, contact: &NodeLiveness| match contact {
+            NodeLiveness::Trusted { .. } => false,
             // The lease of such a broker lasts its whole session. A second leader before its end could serve beside it.
-            Contact::Silent => !broker.supports(WHOLE_SESSION, 1),
-            Contact::Refusing { .. } => true,
+            NodeLiveness::Silent => !broker.supports(WHOLE_SESSION, 1),
+            NodeLiveness::Refusing { .. } => true,
         };
         let known = self.nodes.iter().filter_map(|(id, contact)| Some((image.broker(*id)?, contact)));
         let serving = known.filter(|(broker, _)| !broker.fenced && broker.is_self_healing());

@@ -8,13 +8,13 @@ use host::{Disk, Open};
 use record::{Batch, Offset, batches};
 
 use super::file_names::{DIR, checkpoint_path, parse_checkpoint, parse_segment, segment_path};
-use super::segments::{Checkpoint, Retained, Segment, voters_in};
+use super::segments::{Checkpoint, RetainedSegments, Segment, voters_in};
 
 /// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged end, and ignores
 /// a damaged checkpoint.
-pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Retained> {
+pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<RetainedSegments> {
     let names: Vec<String> = disk.read_dir(dir)?.into_iter().map(|entry| entry.name).collect();
-    let mut retained = Retained::default();
+    let mut retained = RetainedSegments::default();
     let mut bases: Vec<Offset> = names.iter().filter_map(|name| parse_segment(name)).collect();
     bases.sort_unstable();
     for base in bases {
@@ -46,7 +46,7 @@ fn is_whole(bytes: &[u8]) -> bool {
     all.by_ref().all(|batch| batch.is_ok_and(|batch| batch.crc_ok())) && all.rest().is_empty() && !bytes.is_empty()
 }
 
-fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut Retained) -> io::Result<()> {
+fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut RetainedSegments) -> io::Result<()> {
     let path = segment_path(dir, base);
     let bytes = disk.read(&path)?;
     let file = disk.open(&path, Open::ReadWrite)?;

@@ -36,7 +36,6 @@ pub(super) struct Segment {
     pub(super) base: Offset,
     pub(super) file: Arc<File>,
     pub(super) len: u64,
-    /// The batches of the segment, in order.
     batches: Vec<StoredBatch>,
 }
 
@@ -55,7 +54,7 @@ struct EpochStart {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Retained {
+pub(super) struct RetainedSegments {
     pub(super) segments: Vec<Segment>,
     pub(super) checkpoint: Option<Checkpoint>,
     /// The members of the quorum that the log names last, with the offset after their record.
@@ -74,7 +73,7 @@ impl Segment {
     }
 }
 
-impl Retained {
+impl RetainedSegments {
     /// Returns the end of the log. Without records that is the end of the checkpoint, or offset 0 in epoch 0, as in Apache Kafka.
     pub(super) fn end(&self) -> LogEnd {
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.end);
@@ -149,7 +148,7 @@ impl Retained {
     pub(super) fn restore(&mut self, checkpoint: Checkpoint) {
         let end = checkpoint.end;
         if self.end().offset < end.offset {
-            *self = Retained::default();
+            *self = RetainedSegments::default();
         }
         // Without records before the checkpoint, only its name says in which epoch the log began.
         if self.epochs.first().is_none_or(|first| first.start >= end.offset && first.epoch > end.epoch) {

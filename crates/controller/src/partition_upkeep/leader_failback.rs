@@ -22,13 +22,13 @@ const CATCHING_UP: Duration = Duration::from_secs(3);
 
 /// The recent failures of all brokers.
 #[derive(Debug, Default)]
-pub(crate) struct Returns {
-    brokers: BTreeMap<BrokerId, History>,
+pub(crate) struct LeaderFailback {
+    brokers: BTreeMap<BrokerId, BrokerFailureHistory>,
     counts_from: Option<Duration>,
 }
 
 #[derive(Debug, Default)]
-struct History {
+struct BrokerFailureHistory {
     epoch: i64,
     /// The time since which the broker is in service; `None` while it isn't.
     serves_since: Option<Duration>,
@@ -39,8 +39,7 @@ struct History {
     is_owed: bool,
 }
 
-impl Returns {
-    /// Takes note of the present state of the brokers.
+impl LeaderFailback {
     pub(crate) fn observe(&mut self, image: &Image, suspects: &[BrokerId], now: Duration) {
         let counts = now >= *self.counts_from.get_or_insert(now + CATCHING_UP);
         self.brokers.retain(|id, _| image.broker(*id).is_some());
@@ -63,8 +62,9 @@ impl Returns {
 
     /// Returns the brokers that are in service and have passed their probation.
     pub(crate) fn steady(&self, now: Duration) -> impl Iterator<Item = BrokerId> {
-        let has_passed =
-            move |history: &History| history.serves_since.is_some_and(|at| now >= at + history.probation());
+        let has_passed = move |history: &BrokerFailureHistory| {
+            history.serves_since.is_some_and(|at| now >= at + history.probation())
+        };
         self.brokers.iter().filter(move |(_, history)| has_passed(history)).map(|(id, _)| *id)
     }
 
@@ -74,7 +74,7 @@ impl Returns {
     }
 }
 
-impl History {
+impl BrokerFailureHistory {
     fn observe(&mut self, broker: &Broker, serves: bool, counts: bool, now: Duration) {
         if let Some(since) = self.serves_since.take_if(|_| !serves || self.epoch != broker.epoch) {
             let earlier = if now >= since + MEMORY { 0 } else { self.failures };

@@ -24,16 +24,16 @@ pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Op
         let change =
             ConfigChange { key: MIN_IN_SYNC.to_owned(), operation: ConfigOperation::Set, value: Some("2".to_owned()) };
         let changes = ResourceChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
-        let rules = Arc::new(KnownValid);
+        let rules = Arc::new(NoConfigChecks);
         Intent::AlterConfigs(AlterConfigs { resources: vec![changes], replace: false, validate_only: false, rules })
     })
 }
 
 /// The rules for a change that the controller has made itself.
 #[derive(Debug)]
-struct KnownValid;
+struct NoConfigChecks;
 
-impl ConfigRules for KnownValid {
+impl ConfigRules for NoConfigChecks {
     fn check(&self, _: &ConfigResource, _: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         Ok(())
     }

@@ -19,7 +19,7 @@ const VOTERS: usize = 3;
 
 /// A member of the quorum, with the facts that decide on its vote.
 #[derive(Debug, Clone)]
-pub struct Candidate {
+pub struct VoterCandidate {
     pub member: Voter,
     /// The rack of the member's broker; `None` if it has none.
     pub rack: Option<Arc<str>>,
@@ -39,7 +39,7 @@ pub struct Candidate {
 
 /// A change of the voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum VoterChange {
     /// A change of one member.
     One(Change),
     /// A change of several members that takes effect as a whole.
@@ -48,15 +48,15 @@ pub enum Step {
 
 /// Returns the next change that the voters need; `None` if they are as they should be. `named` is the number of voters
 /// that the operator wants.
-pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Option<Step> {
+pub fn next(voters: &[VoterCandidate], learners: &[VoterCandidate], named: usize) -> Option<VoterChange> {
     let present = || learners.iter().filter(|learner| learner.is_present);
-    let former_self = |new: &Candidate| voters.iter().find(|old| old.member.node == new.member.node);
+    let former_self = |new: &VoterCandidate| voters.iter().find(|old| old.member.node == new.member.node);
     // The old member goes first: two voters can't have one node id, and its directory is gone.
     if let Some(old) = present().filter(|learner| learner.is_current).find_map(former_self) {
         let others = voters.iter().filter(|voter| voter.id() != old.id());
-        return has_majority(others).then(|| Step::One(Change::Remove(old.id())));
+        return has_majority(others).then(|| VoterChange::One(Change::Remove(old.id())));
     }
-    let mut fit: Vec<&Candidate> = present().filter(|learner| learner.is_fit).collect();
+    let mut fit: Vec<&VoterCandidate> = present().filter(|learner| learner.is_fit).collect();
     fit.sort_by_key(|learner| preference(learner, voters.iter()));
     let best = *fit.first()?;
     let wanted = if best.is_named { named.clamp(VOTERS, VOTERS_MAX) } else { VOTERS };
@@ -67,25 +67,28 @@ pub fn next(voters: &[Candidate], learners: &[Candidate], named: usize) -> Optio
     match (voters.len(), second) {
         // From one voter to three in one step, because two voters must both run.
         (1, Some(second)) if best.can_exchange && second.can_exchange => {
-            Some(Step::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() })
+            Some(VoterChange::Exchange { promoted: vec![best.id(), second.id()], demoted: Vec::new() })
         }
         // Two voters stop if either fails, so only the operator can ask for two.
         (1, None) if !(best.is_named && named == 2) => None,
-        _ => has_majority(voters.iter().chain([best])).then(|| Step::One(Change::AddVoter(best.member.clone()))),
+        _ => has_majority(voters.iter().chain([best])).then(|| VoterChange::One(Change::AddVoter(best.member.clone()))),
     }
 }
 
 /// Returns the order in which learners get votes, the lowest first.
-fn preference<'c>(learner: &Candidate, voters: impl Iterator<Item = &'c Candidate>) -> (bool, usize, BrokerId) {
+fn preference<'c>(
+    learner: &VoterCandidate,
+    voters: impl Iterator<Item = &'c VoterCandidate>,
+) -> (bool, usize, BrokerId) {
     (!learner.is_named, in_rack_of(learner, voters).unwrap_or(usize::MAX), learner.member.node)
 }
 
 /// Returns the step by which `learner` takes the place of a voter that the cluster has picked; `None` if that improves
 /// nothing.
-fn exchange(voters: &[Candidate], learner: &Candidate) -> Option<Step> {
-    let crowd = |member: &Candidate| in_rack_of(member, voters.iter());
+fn exchange(voters: &[VoterCandidate], learner: &VoterCandidate) -> Option<VoterChange> {
+    let crowd = |member: &VoterCandidate| in_rack_of(member, voters.iter());
     // Strictly fewer voters in the rack afterwards, so that two members never swap back and forth.
-    let spreads = |voter: &Candidate| crowd(learner).zip(crowd(voter)).is_some_and(|(new, old)| new + 1 < old);
+    let spreads = |voter: &VoterCandidate| crowd(learner).zip(crowd(voter)).is_some_and(|(new, old)| new + 1 < old);
     let movable = voters.iter().filter(|voter| voter.is_movable && !voter.is_named);
     let movable = movable.filter(|voter| learner.is_named || spreads(voter));
     // An absent voter goes first, then one in the fullest rack.
@@ -93,20 +96,20 @@ fn exchange(voters: &[Candidate], learner: &Candidate) -> Option<Step> {
     // Votes stay where they are while a voter is away, for example during a rolling restart.
     let are_ready =
         voters.iter().chain([learner]).all(|one| one.can_exchange && (one.is_present || one.id() == old.id()));
-    are_ready.then(|| Step::Exchange { promoted: vec![learner.id()], demoted: vec![old.id()] })
+    are_ready.then(|| VoterChange::Exchange { promoted: vec![learner.id()], demoted: vec![old.id()] })
 }
 
 /// Returns the number of `voters` in the rack of `member`; `None` if it has no rack.
-fn in_rack_of<'c>(member: &Candidate, voters: impl Iterator<Item = &'c Candidate>) -> Option<usize> {
+fn in_rack_of<'c>(member: &VoterCandidate, voters: impl Iterator<Item = &'c VoterCandidate>) -> Option<usize> {
     member.rack.as_ref().map(|_| voters.filter(|voter| voter.rack == member.rack).count())
 }
 
 /// Returns whether most of `voters` answer.
-pub fn has_majority<'c>(voters: impl Iterator<Item = &'c Candidate>) -> bool {
+pub fn has_majority<'c>(voters: impl Iterator<Item = &'c VoterCandidate>) -> bool {
     voters.map(|voter| if voter.is_present { 1 } else { -1 }).sum::<i32>() > 0
 }
 
-impl Candidate {
+impl VoterCandidate {
     pub fn id(&self) -> MemberId {
         MemberId::from(&self.member)
     }
@@ -121,10 +124,10 @@ mod tests {
     /// Returns the members in `text`. Each is a node id, followed by letters: its rack `a` to `c`, `N` if it is named,
     /// `D` if it is dead, `B` if it is behind, `F` if it must only follow, `H` if it got its vote by hand, `O` if its
     /// software is old, and `'` if it has a new directory. Node 1 leads.
-    fn members(text: &str) -> Vec<Candidate> {
+    fn members(text: &str) -> Vec<VoterCandidate> {
         let member = |word: &str| {
             let (node, directory) = (BrokerId(word[..1].parse().unwrap()), Uuid([word.contains('\'').into(); 16]));
-            Candidate {
+            VoterCandidate {
                 member: Voter { node, directory, ..Voter::default() },
                 rack: word.chars().find(char::is_ascii_lowercase).map(|rack| rack.to_string().into()),
                 is_present: !word.contains('D'),
@@ -143,10 +146,12 @@ mod tests {
             let ids = |sign: char, ids: Vec<MemberId>| ids.into_iter().map(move |id| format!("{sign}{}", id.node));
             let step = match next(&members(voters), &members(learners), *named) {
                 None => String::new(),
-                Some(Step::One(Change::AddVoter(member))) => format!("+{}", member.node),
-                Some(Step::One(Change::Remove(id))) => format!("remove {} in {}", id.node, id.directory.0[0]),
-                Some(Step::One(other)) => format!("{other:?}"),
-                Some(Step::Exchange { promoted, demoted }) => ids('+', promoted).chain(ids('-', demoted)).collect(),
+                Some(VoterChange::One(Change::AddVoter(member))) => format!("+{}", member.node),
+                Some(VoterChange::One(Change::Remove(id))) => format!("remove {} in {}", id.node, id.directory.0[0]),
+                Some(VoterChange::One(other)) => format!("{other:?}"),
+                Some(VoterChange::Exchange { promoted, demoted }) => {
+                    ids('+', promoted).chain(ids('-', demoted)).collect()
+                }
             };
             assert_eq!(step, *expected, "voters {voters}, learners {learners}");
         }

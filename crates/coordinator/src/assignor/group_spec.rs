@@ -26,7 +26,6 @@ pub(crate) struct Subscriber<'a> {
 }
 
 impl GroupSpec<'_> {
-    /// Returns whether all members subscribe to the same topics.
     pub(super) fn is_homogeneous(&self) -> bool {
         self.members
             .windows(2)

@@ -8,7 +8,7 @@ use wire::ErrorCode;
 
 use crate::group_history::History;
 use crate::groups::classic_group::{ClassicGroup, GroupState};
-use crate::runtime::timers::{Timer, Timers};
+use crate::runtime::timers::{GroupTimer, Timers};
 use crate::shard::Group;
 use crate::{Event, JoinResponse, Response, Settings, Shard, Step, SyncResponse, Ticket};
 
@@ -52,7 +52,7 @@ impl ClassicContext<'_, '_> {
 
     pub(super) fn set_session_timer(&mut self, slot: usize, timeout: Duration) {
         let member = Arc::clone(&self.group.members.at(slot).id);
-        self.timers.set(Timer::Session(Arc::clone(self.name), member), self.step.now.monotonic + timeout);
+        self.timers.set(GroupTimer::Session(Arc::clone(self.name), member), self.step.now.monotonic + timeout);
     }
 
     pub(super) fn set_state(&mut self, state: GroupState) {

@@ -7,7 +7,7 @@ use wire::ErrorCode;
 use crate::Shard;
 use crate::abbreviated_names::abbreviated;
 use crate::groups::classic_group::ClassicGroup;
-use crate::groups::classic_members::Member;
+use crate::groups::classic_members::ClassicGroupMember;
 use crate::shard::Group;
 
 /// The first version of DescribeGroups that returns an error for a missing group (KIP-1043).
@@ -76,7 +76,7 @@ impl ClassicGroup {
     }
 }
 
-fn describe_member(member: &Member, protocol: Option<&str>) -> DescribedMember {
+fn describe_member(member: &ClassicGroupMember, protocol: Option<&str>) -> DescribedMember {
     DescribedMember {
         member_id: Arc::clone(&member.id),
         instance_id: member.instance_id.clone(),

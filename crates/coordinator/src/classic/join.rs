@@ -9,8 +9,8 @@ use wire::messages::join_group::JoinGroupRequest;
 use super::context::ClassicContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::{GroupState, head_bytes};
-use crate::groups::classic_members::{MEMBER_BYTES, Member, Protocol};
-use crate::runtime::timers::Timer;
+use crate::groups::classic_members::{ClassicGroupMember, MEMBER_BYTES, SupportedProtocol};
+use crate::runtime::timers::GroupTimer;
 use crate::{Client, Departure, Event, JoinResponse, RebalanceCause, Response, Ticket};
 
 /// The first version of JoinGroup in which a dynamic member first receives its id and must then join with it (KIP-394).
@@ -127,7 +127,7 @@ impl ClassicContext<'_, '_> {
     fn require_member_id(&mut self, attempt: JoinAttempt<'_>, id: Arc<str>) {
         let timeout = std::time::Duration::from_millis(u64::try_from(attempt.request.session_timeout_ms).unwrap_or(0));
         self.group.pending.insert(Arc::clone(&id));
-        let timer = Timer::PendingMember(Arc::clone(self.name), Arc::clone(&id));
+        let timer = GroupTimer::PendingMember(Arc::clone(self.name), Arc::clone(&id));
         self.timers.set(timer, self.step.now.monotonic + timeout);
         self.refuse_join(attempt.ticket, &id, ErrorCode::MEMBER_ID_REQUIRED);
     }
@@ -162,7 +162,7 @@ impl ClassicContext<'_, '_> {
         self.step.respond(attempt.ticket, Response::Join(response));
     }
 
-    fn update(&mut self, attempt: JoinAttempt<'_>, slot: usize, protocols: Vec<Protocol>) {
+    fn update(&mut self, attempt: JoinAttempt<'_>, slot: usize, protocols: Vec<SupportedProtocol>) {
         let members = &mut self.group.members;
         members.set_protocols(slot, protocols);
         members.set_timeouts(slot, attempt.rebalance_timeout_ms(), attempt.request.session_timeout_ms);
@@ -181,7 +181,7 @@ impl ClassicContext<'_, '_> {
             self.group.protocol_type = Some(request.protocol_type.into());
         }
         self.group.leader.get_or_insert_with(|| Arc::clone(&id));
-        self.group.members.insert(Member {
+        self.group.members.insert(ClassicGroupMember {
             id: Arc::clone(&id),
             instance_id: request.group_instance_id.map(Arc::from),
             client_id: attempt.client.id.into(),
@@ -234,7 +234,7 @@ impl ClassicContext<'_, '_> {
         if let Some(ticket) = self.group.members.set_syncing(slot, None) {
             self.refuse_sync(ticket, ErrorCode::FENCED_INSTANCE_ID);
         }
-        self.timers.cancel(&Timer::Session(Arc::clone(self.name), Arc::clone(&before)));
+        self.timers.cancel(&GroupTimer::Session(Arc::clone(self.name), Arc::clone(&before)));
         self.note(Event::Left { member: Arc::clone(&before), cause: Departure::Replaced });
         self.group.members.rename(slot, Arc::clone(id));
         self.group.members.clear_is_new(slot);
@@ -276,7 +276,7 @@ impl ClassicContext<'_, '_> {
     pub(super) fn forget_pending(&mut self, id: &str) -> bool {
         let given = self.group.pending.take(id);
         if let Some(id) = &given {
-            self.timers.cancel(&Timer::PendingMember(Arc::clone(self.name), Arc::clone(id)));
+            self.timers.cancel(&GroupTimer::PendingMember(Arc::clone(self.name), Arc::clone(id)));
         }
         given.is_some()
     }

@@ -7,8 +7,8 @@ use wire::ErrorCode;
 
 use super::context::ClassicContext;
 use crate::groups::classic_group::{GroupState, InitialDelay};
-use crate::groups::classic_members::Member;
-use crate::runtime::timers::Timer;
+use crate::groups::classic_members::ClassicGroupMember;
+use crate::runtime::timers::GroupTimer;
 use crate::{Departure, Event, JoinResponse, RebalanceCause, Response};
 
 /// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot send
@@ -90,7 +90,7 @@ impl ClassicContext<'_, '_> {
     /// Begins the next generation with the members that have joined. Static members that have not joined remain members
     /// (KIP-345).
     fn complete_join(&mut self) {
-        self.timers.cancel(&Timer::JoinPhase(Arc::clone(self.name)));
+        self.timers.cancel(&GroupTimer::JoinPhase(Arc::clone(self.name)));
         self.group.initial = None;
         self.remove_members_not_joined();
         // Only static members are left and none has joined, so nobody could compute an assignment.
@@ -116,16 +116,16 @@ impl ClassicContext<'_, '_> {
             self.respond_to_joins();
             // A member that sends heartbeats but no SyncGroup must not hold up the group for ever.
             let until = self.step.now.monotonic + self.group.members.rebalance_timeout();
-            self.timers.set(Timer::SyncPhase(Arc::clone(self.name)), until);
+            self.timers.set(GroupTimer::SyncPhase(Arc::clone(self.name)), until);
         }
     }
 
     fn remove_members_not_joined(&mut self) {
-        let absent = |member: &&Member| member.joining.is_none() && member.instance_id.is_none();
+        let absent = |member: &&ClassicGroupMember| member.joining.is_none() && member.instance_id.is_none();
         let gone: Vec<Arc<str>> =
             self.group.members.iter().filter(absent).map(|member| Arc::clone(&member.id)).collect();
         for id in gone {
-            let timeout = self.group.members.find(&id).map(Member::rebalance_timeout).unwrap_or_default();
+            let timeout = self.group.members.find(&id).map(ClassicGroupMember::rebalance_timeout).unwrap_or_default();
             self.remove(&id, Departure::RebalanceTimeout(timeout));
         }
     }
@@ -162,7 +162,7 @@ impl ClassicContext<'_, '_> {
 
     /// Returns the response to the JoinGroup request of a member in the current generation. With `lists_members` the response
     /// contains all members, as the leader needs them.
-    pub(super) fn join_response(&self, member: &Member, lists_members: bool) -> JoinResponse {
+    pub(super) fn join_response(&self, member: &ClassicGroupMember, lists_members: bool) -> JoinResponse {
         let protocol = self.group.protocol.as_deref().unwrap_or_default();
         let members = self.group.members.iter().filter(|_| lists_members);
         JoinResponse {
@@ -192,7 +192,7 @@ impl ClassicContext<'_, '_> {
         if self.group.members.any_has_to_sync() {
             (0..self.group.members.len()).for_each(|slot| self.group.members.set_has_to_sync(slot, false));
         }
-        self.timers.cancel(&Timer::SyncPhase(Arc::clone(self.name)));
+        self.timers.cancel(&GroupTimer::SyncPhase(Arc::clone(self.name)));
     }
 
     /// Removes a member from the group. Its parked requests get UNKNOWN_MEMBER_ID, after which a running client rejoins.
@@ -208,7 +208,7 @@ impl ClassicContext<'_, '_> {
         if self.group.is_led_by(id) {
             self.group.leader = self.group.members.iter().next().map(|first| Arc::clone(&first.id));
         }
-        self.timers.cancel(&Timer::Session(Arc::clone(self.name), Arc::clone(&member.id)));
+        self.timers.cancel(&GroupTimer::Session(Arc::clone(self.name), Arc::clone(&member.id)));
         self.note(Event::Left { member: member.id, cause });
     }
 
@@ -231,16 +231,16 @@ impl ClassicContext<'_, '_> {
             if let Some(ticket) = self.group.members.set_syncing(slot, None) {
                 self.refuse_sync(ticket, ErrorCode::REBALANCE_IN_PROGRESS);
             }
-            self.timers.cancel(&Timer::Session(Arc::clone(self.name), id));
+            self.timers.cancel(&GroupTimer::Session(Arc::clone(self.name), id));
         }
         for id in std::mem::take(&mut self.group.pending) {
-            self.timers.cancel(&Timer::PendingMember(Arc::clone(self.name), id));
+            self.timers.cancel(&GroupTimer::PendingMember(Arc::clone(self.name), id));
         }
-        self.timers.cancel(&Timer::JoinPhase(Arc::clone(self.name)));
-        self.timers.cancel(&Timer::SyncPhase(Arc::clone(self.name)));
+        self.timers.cancel(&GroupTimer::JoinPhase(Arc::clone(self.name)));
+        self.timers.cancel(&GroupTimer::SyncPhase(Arc::clone(self.name)));
     }
 
     fn set_join_timer(&mut self, timeout: Duration) {
-        self.timers.set(Timer::JoinPhase(Arc::clone(self.name)), self.step.now.monotonic + timeout);
+        self.timers.set(GroupTimer::JoinPhase(Arc::clone(self.name)), self.step.now.monotonic + timeout);
     }
 }

@@ -8,7 +8,7 @@ use wire::messages::sync_group::SyncGroupRequest;
 
 use super::context::ClassicContext;
 use crate::groups::classic_group::GroupState;
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::{Departure, Event, RebalanceCause, Response, SyncResponse, Ticket};
 
 impl ClassicContext<'_, '_> {
@@ -21,7 +21,7 @@ impl ClassicContext<'_, '_> {
         };
         self.group.members.set_has_to_sync(slot, false);
         if !self.group.members.any_has_to_sync() {
-            self.timers.cancel(&Timer::SyncPhase(Arc::clone(self.name)));
+            self.timers.cancel(&GroupTimer::SyncPhase(Arc::clone(self.name)));
         }
         // The leader was faster than this member.
         if self.group.state == GroupState::Stable {

@@ -20,9 +20,9 @@ use crate::classic::SINGLE_LEAVE_UNTIL;
 use crate::consumer_protocol::{PROTOCOL_TYPE, Subscription};
 use crate::group_history::{Departure, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
-use crate::groups::consumer_member::{Member, MemberState};
+use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ClassicMemberMetadata, ConsumerGroupMemberMetadata, Partitions};
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::{
     Client, JoinResponse, LeaveResponse, LeftMember, MigrationPolicy, Response, Shard, Step, SyncResponse, Ticket,
 };
@@ -44,7 +44,7 @@ impl Shard {
         let joined = context.join_classic(client, version, request);
         let name = Arc::clone(&context.group.id);
         let response = match joined {
-            Ok(ClassicJoin { response, replaced }) => {
+            Ok(ClassicJoinResult { response, replaced }) => {
                 if replaced && self.downgrades_without(step, &name, &[]) {
                     self.make_classic_group_of_joining(step, &name, &response.member_id);
                 }
@@ -127,7 +127,7 @@ fn departure(id: &str, reason: Text<'_>) -> Departure {
 }
 
 /// The successful result of a JoinGroup request in a consumer group.
-struct ClassicJoin {
+struct ClassicJoinResult {
     response: JoinResponse,
     /// `true` if the joining member replaced another one with the same `group.instance.id`.
     replaced: bool,
@@ -139,7 +139,7 @@ impl ConsumerContext<'_, '_> {
         client: Client<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
-    ) -> Result<ClassicJoin, JoinResponse> {
+    ) -> Result<ClassicJoinResult, JoinResponse> {
         let fresh: Arc<str>;
         let id = if request.member_id.is_empty() {
             fresh = self.step.fresh_id.to_string().into();
@@ -168,7 +168,7 @@ impl ConsumerContext<'_, '_> {
         let requested = requested.map_err(|error| refused(error.code()))?;
         let replaced = matches!(requested, RequestedMember::Replaces(..));
         let response = self.join_as(requested, client, request).map_err(refused)?;
-        Ok(ClassicJoin { response, replaced })
+        Ok(ClassicJoinResult { response, replaced })
     }
 
     fn check_classic(&self, request: &JoinGroupRequest<'_>) -> Result<(), ErrorCode> {
@@ -258,14 +258,15 @@ impl ConsumerContext<'_, '_> {
     fn restart_classic_timers(&mut self, updated: &UpdatedMember) {
         let (group, id, now) = (&self.group.id, &updated.id, self.step.now.monotonic);
         let member = &self.group.members[id];
-        self.timers.cancel(&Timer::ClassicRejoin(Arc::clone(group), Arc::clone(id)));
-        self.timers.set(Timer::ClassicSync(Arc::clone(group), Arc::clone(id)), now + member.rebalance_timeout());
+        self.timers.cancel(&GroupTimer::ClassicRejoin(Arc::clone(group), Arc::clone(id)));
+        self.timers.set(GroupTimer::ClassicSync(Arc::clone(group), Arc::clone(id)), now + member.rebalance_timeout());
         self.restart_classic_session(id);
     }
 
     fn restart_classic_session(&mut self, id: &Arc<str>) {
         let session = self.session_timeout_of(&self.group.members[id]);
-        self.timers.set(Timer::Session(Arc::clone(&self.group.id), Arc::clone(id)), self.step.now.monotonic + session);
+        self.timers
+            .set(GroupTimer::Session(Arc::clone(&self.group.id), Arc::clone(id)), self.step.now.monotonic + session);
     }
 
     fn sync_classic(&mut self, request: &SyncGroupRequest<'_>) -> Result<SyncResponse, ErrorCode> {
@@ -286,7 +287,7 @@ impl ConsumerContext<'_, '_> {
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         let assignment = encode_assignment(self.step.image, member, &member.assigned);
-        self.timers.cancel(&Timer::ClassicSync(Arc::clone(&self.group.id), Arc::clone(&id)));
+        self.timers.cancel(&GroupTimer::ClassicSync(Arc::clone(&self.group.id), Arc::clone(&id)));
         self.restart_classic_session(&id);
         let (protocol_type, protocol) = (request.protocol_type.map(Arc::from), request.protocol_name.map(Arc::from));
         Ok(SyncResponse { error: ErrorCode::NONE, protocol_type, protocol, assignment })
@@ -313,7 +314,7 @@ impl ConsumerContext<'_, '_> {
 
     /// Starts the time in which a member with the classic protocol must send its next JoinGroup, unless it runs already.
     fn start_rejoin_timer(&mut self, id: &Arc<str>) {
-        let timer = Timer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id));
+        let timer = GroupTimer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id));
         // Further heartbeats must not postpone the deadline.
         if self.timers.due(&timer).is_none() {
             let timeout = self.group.members[id].rebalance_timeout();
@@ -334,7 +335,7 @@ impl ConsumerContext<'_, '_> {
 }
 
 impl ConsumerGroup {
-    fn known_member(&self, id: &str, instance: Option<&str>) -> Result<(&Arc<str>, &Member), ErrorCode> {
+    fn known_member(&self, id: &str, instance: Option<&str>) -> Result<(&Arc<str>, &ConsumerGroupMember), ErrorCode> {
         let known = match instance {
             None => self.member(id),
             Some(instance) => self.static_member_with_id(instance, id),
@@ -352,7 +353,7 @@ impl ConsumerGroup {
         id: &str,
         instance: Option<&str>,
         generation: i32,
-    ) -> Result<(&Arc<str>, &Member), ErrorCode> {
+    ) -> Result<(&Arc<str>, &ConsumerGroupMember), ErrorCode> {
         let (id, member) = self.known_member(id, instance)?;
         match member.classic() {
             None => Err(ErrorCode::UNKNOWN_MEMBER_ID),
@@ -362,7 +363,7 @@ impl ConsumerGroup {
     }
 
     /// Returns whether other members still own partitions that the member is to get.
-    fn waits_for_others(&self, id: &str, member: &Member) -> bool {
+    fn waits_for_others(&self, id: &str, member: &ConsumerGroupMember) -> bool {
         let nothing = Partitions::new();
         let target = self.targets.get(id).unwrap_or(&nothing);
         target.iter().any(|(topic, partitions)| {

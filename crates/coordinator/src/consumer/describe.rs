@@ -8,7 +8,7 @@ use wire::ErrorCode;
 use crate::Settings;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
-use crate::groups::consumer_member::Member;
+use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::Partitions;
 
 /// The description of a consumer group, as a ConsumerGroupDescribe response contains it.
@@ -97,7 +97,7 @@ impl ConsumerGroup {
         }
     }
 
-    fn describe_member(&self, image: &Image, id: &Arc<str>, member: &Member) -> DescribedConsumerMember {
+    fn describe_member(&self, image: &Image, id: &Arc<str>, member: &ConsumerGroupMember) -> DescribedConsumerMember {
         let metadata = &member.metadata;
         DescribedConsumerMember {
             member_id: Arc::clone(id),

@@ -17,10 +17,11 @@ use crate::group_history::{Departure, Event, RebalanceCause};
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{
-    JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState,
+    ConsumerGroupMember, JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH,
+    MemberState,
 };
 use crate::records::{BATCH_OVERHEAD, ConsumerGroupMemberMetadata, Partitions};
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{Client, Record, Shard, Step};
 
@@ -167,7 +168,7 @@ impl ConsumerContext<'_, '_> {
         assignment: Option<Partitions>,
     ) -> ConsumerHeartbeatResponse {
         let (session, interval) = self.session_and_heartbeat_interval();
-        let timer = Timer::Session(Arc::clone(&self.group.id), Arc::clone(&id));
+        let timer = GroupTimer::Session(Arc::clone(&self.group.id), Arc::clone(&id));
         self.timers.set(timer, self.step.now.monotonic + session);
         ConsumerHeartbeatResponse {
             error: wire::ErrorCode::NONE,
@@ -270,8 +271,8 @@ impl ConsumerContext<'_, '_> {
             && self.group.members[id].classic().is_some()
         {
             // The member has switched to the consumer protocol.
-            self.timers.cancel(&Timer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id)));
-            self.timers.cancel(&Timer::ClassicSync(Arc::clone(&self.group.id), Arc::clone(id)));
+            self.timers.cancel(&GroupTimer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id)));
+            self.timers.cancel(&GroupTimer::ClassicSync(Arc::clone(&self.group.id), Arc::clone(id)));
         }
         Ok(self.store_member(requested, metadata, client, ""))
     }
@@ -291,7 +292,7 @@ impl ConsumerContext<'_, '_> {
 
     /// Returns the metadata that the member had before the request; empty metadata for a new member.
     pub(super) fn previous_metadata(&self, requested: &RequestedMember) -> &ConsumerGroupMemberMetadata {
-        static NOTHING: std::sync::LazyLock<Member> = std::sync::LazyLock::new(Member::new);
+        static NOTHING: std::sync::LazyLock<ConsumerGroupMember> = std::sync::LazyLock::new(ConsumerGroupMember::new);
         match requested {
             RequestedMember::Existing(id) | RequestedMember::Replaces(id, _) => &self.group.members[id].metadata,
             RequestedMember::New(_) => &NOTHING.metadata,
@@ -467,7 +468,7 @@ impl ConsumerContext<'_, '_> {
     /// classic protocol have other timers. Also notes that the member has reached its target assignment, if so.
     fn update_revocation_timer(&mut self, id: &Arc<str>) {
         let member = &self.group.members[id];
-        let timer = Timer::Revocation(Arc::clone(&self.group.id), Arc::clone(id));
+        let timer = GroupTimer::Revocation(Arc::clone(&self.group.id), Arc::clone(id));
         if member.classic().is_none() && member.state == MemberState::UnrevokedPartitions {
             self.timers.set(timer, self.step.now.monotonic + member.rebalance_timeout());
         } else {
@@ -499,7 +500,7 @@ impl ConsumerContext<'_, '_> {
         self.group.volatile.reconciling = Some(reconciling);
     }
 
-    fn is_subscribed(&self, member: &Member, topic: &TopicId) -> bool {
+    fn is_subscribed(&self, member: &ConsumerGroupMember, topic: &TopicId) -> bool {
         let Some(topic) = self.step.image.topic_by_id(*topic) else { return false };
         let resolved = member.regex().and_then(|regex| self.group.resolved_regexes.get(regex));
         member.metadata.subscribed_topic_names.binary_search(&topic.name).is_ok()
@@ -508,7 +509,7 @@ impl ConsumerContext<'_, '_> {
 }
 
 /// Returns whether the heartbeat changes the member's subscription or settings. Most heartbeats change none.
-fn is_changed(member: &Member, client: Client<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> bool {
+fn is_changed(member: &ConsumerGroupMember, client: Client<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> bool {
     let metadata = &member.metadata;
     let differs = |said: Option<&str>, known: &Option<Arc<str>>| said.is_some() && said != known.as_deref();
     metadata.classic.is_some()

@@ -12,7 +12,7 @@ use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use crate::records::Partitions;
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{Record, Shard, Step};
 
@@ -69,7 +69,7 @@ impl ConsumerContext<'_, '_> {
         value.set_partition_epochs(|_, _| 0);
         let (group, member) = (Arc::clone(&self.group.id), Arc::clone(id));
         self.apply(Record::ConsumerGroupCurrentMemberAssignment { group, member, value: Some(value) });
-        self.timers.cancel(&Timer::Revocation(Arc::clone(&self.group.id), Arc::clone(id)));
+        self.timers.cancel(&GroupTimer::Revocation(Arc::clone(&self.group.id), Arc::clone(id)));
     }
 
     fn remove_all(&mut self, gone: &[(Arc<str>, Departure)]) {
@@ -93,7 +93,7 @@ impl ConsumerContext<'_, '_> {
     }
 
     pub(super) fn cancel_timers(&mut self, id: &Arc<str>) {
-        for timer in [Timer::Session, Timer::Revocation, Timer::ClassicRejoin, Timer::ClassicSync] {
+        for timer in [GroupTimer::Session, GroupTimer::Revocation, GroupTimer::ClassicRejoin, GroupTimer::ClassicSync] {
             self.timers.cancel(&timer(Arc::clone(&self.group.id), Arc::clone(id)));
         }
     }

@@ -14,15 +14,15 @@ use super::context::ConsumerContext;
 use crate::consumer_protocol::{Assignment, PROTOCOL_TYPE, Subscription, TopicPartitions};
 use crate::group_history::{Departure, Event, RebalanceCause};
 use crate::groups::classic_group::ClassicGroup;
-use crate::groups::classic_members;
+use crate::groups::classic_members::ClassicGroupMember;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
-use crate::groups::consumer_member::{Member, MemberState};
+use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{
     ClassicMemberMetadata, ConsumerGroupMemberMetadata, ConsumerGroupMetadata, MemberMetadata, Partitions,
     TargetAssignmentMetadata,
 };
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{Record, Shard, Step};
 
@@ -70,7 +70,7 @@ impl Shard {
         name: &str,
         group: &ClassicGroup,
         joining: &str,
-    ) -> Result<Vec<(Arc<str>, Member)>, ConsumerGroupError> {
+    ) -> Result<Vec<(Arc<str>, ConsumerGroupMember)>, ConsumerGroupError> {
         let no = |why| ConsumerGroupError::CannotUpgrade(name.into(), why);
         let max = self.settings.consumer.members_max;
         let fault = match group.members().len() {
@@ -88,12 +88,12 @@ impl Shard {
         // The leader of a classic group may have assigned a partition to two members. Only the first one keeps it.
         let mut given = HashSet::new();
         let upgraded = group.members().iter().map(|member| upgrade(image, group, member, &mut given));
-        let mut upgraded: Vec<(Arc<str>, Member)> = upgraded.collect::<Result<_, _>>().map_err(no)?;
+        let mut upgraded: Vec<(Arc<str>, ConsumerGroupMember)> = upgraded.collect::<Result<_, _>>().map_err(no)?;
         // During a rebalance members may still read partitions that their assignments lack.
         if !group.is_stable() {
             keep_owned(image, group, &mut upgraded, &mut given);
         }
-        let is_too_large = |(id, member): &(Arc<str>, Member)| {
+        let is_too_large = |(id, member): &(Arc<str>, ConsumerGroupMember)| {
             let (group, member, value) = (name.into(), Arc::clone(id), Some(member.metadata.clone()));
             let record = Record::ConsumerGroupMemberMetadata { group, member, value };
             record.batch_bytes() > self.settings.record_bytes_max
@@ -114,7 +114,7 @@ impl Shard {
             return false;
         }
         let gone: HashSet<&Arc<str>> = gone.iter().map(|(id, _)| id).collect();
-        let gone: Vec<&Member> = gone.into_iter().filter_map(|id| group.members.get(id)).collect();
+        let gone: Vec<&ConsumerGroupMember> = gone.into_iter().filter_map(|id| group.members.get(id)).collect();
         let classic_gone = gone.iter().filter(|member| member.classic().is_some());
         let stay = group.members.len() - gone.len();
         stay > 0
@@ -168,7 +168,7 @@ impl Shard {
 impl ConsumerContext<'_, '_> {
     /// Adds the members of a classic group to the new consumer group, with the classic group's generation as the epoch. The next
     /// change of the group leads to a new target assignment.
-    fn adopt_members(&mut self, generation: i32, members: Vec<(Arc<str>, Member)>) {
+    fn adopt_members(&mut self, generation: i32, members: Vec<(Arc<str>, ConsumerGroupMember)>) {
         self.note(Event::Converted { to: "consumer" });
         let group = || Arc::clone(&self.group.id);
         let mut records: Vec<Record> = Vec::new();
@@ -197,7 +197,7 @@ impl ConsumerContext<'_, '_> {
         records.into_iter().for_each(|record| self.apply(record));
         for (id, member) in &members {
             let at = self.step.now.monotonic + self.session_timeout_of(member);
-            self.timers.set(Timer::Session(Arc::clone(&self.group.id), Arc::clone(id)), at);
+            self.timers.set(GroupTimer::Session(Arc::clone(&self.group.id), Arc::clone(id)), at);
         }
     }
 
@@ -211,12 +211,12 @@ impl ConsumerContext<'_, '_> {
     fn downgraded(&self) -> ClassicGroup {
         let members = self.group.members.iter().map(|(id, member)| {
             let protocols = member.classic().map(|classic| classic.supported_protocols.clone()).unwrap_or_default();
-            classic_members::Member::of(&self.classic_record(id, member), protocols)
+            ClassicGroupMember::of(&self.classic_record(id, member), protocols)
         });
         ClassicGroup::of_members(PROTOCOL_TYPE.into(), self.group.epoch, self.step.now.wall.0, members)
     }
 
-    fn classic_record(&self, id: &Arc<str>, member: &Member) -> MemberMetadata {
+    fn classic_record(&self, id: &Arc<str>, member: &ConsumerGroupMember) -> MemberMetadata {
         let nothing = Partitions::new();
         let target = self.group.targets.get(id).unwrap_or(&nothing);
         MemberMetadata {
@@ -234,12 +234,12 @@ impl ConsumerContext<'_, '_> {
     pub(super) fn cancel_all_timers(&mut self) {
         let members: Vec<Arc<str>> = self.group.members.keys().map(Arc::clone).collect();
         members.iter().for_each(|id| self.cancel_timers(id));
-        self.timers.cancel(&Timer::Assignment(Arc::clone(&self.group.id)));
+        self.timers.cancel(&GroupTimer::Assignment(Arc::clone(&self.group.id)));
     }
 }
 
 /// Encodes the partitions of a member as a ConsumerProtocolAssignment, in the version of the member's subscription.
-pub(super) fn encode_assignment(image: &Image, member: &Member, partitions: &Partitions) -> Arc<[u8]> {
+pub(super) fn encode_assignment(image: &Image, member: &ConsumerGroupMember, partitions: &Partitions) -> Arc<[u8]> {
     let protocols = member.classic().map_or(&[][..], |classic| &classic.supported_protocols);
     let version = protocols.first().and_then(|(_, metadata)| Subscription::decode_blob(metadata).ok());
     let named = partitions.iter().filter_map(|(topic, partitions)| {
@@ -268,7 +268,7 @@ pub(super) fn partitions_by_id<'a>(image: &Image, named: impl Iterator<Item = To
 fn keep_owned(
     image: &Image,
     group: &ClassicGroup,
-    upgraded: &mut [(Arc<str>, Member)],
+    upgraded: &mut [(Arc<str>, ConsumerGroupMember)],
     given: &mut HashSet<(TopicId, i32)>,
 ) {
     let said: Vec<Arc<[u8]>> = group
@@ -292,16 +292,16 @@ fn keep_owned(
 
 /// Returns the name of the protocol whose version of the member's subscription counts: the protocol that the group has agreed on,
 /// or the member's first one if there is none.
-fn subscription_protocol<'a>(group: &'a ClassicGroup, member: &'a classic_members::Member) -> Option<&'a Arc<str>> {
+fn subscription_protocol<'a>(group: &'a ClassicGroup, member: &'a ClassicGroupMember) -> Option<&'a Arc<str>> {
     group.protocol().or(member.protocols.first().map(|(name, _)| name))
 }
 
 fn upgrade(
     image: &Image,
     group: &ClassicGroup,
-    classic: &classic_members::Member,
+    classic: &ClassicGroupMember,
     given: &mut HashSet<(TopicId, i32)>,
-) -> Result<(Arc<str>, Member), &'static str> {
+) -> Result<(Arc<str>, ConsumerGroupMember), &'static str> {
     let protocol = subscription_protocol(group, classic).ok_or(MALFORMED)?;
     let metadata = classic.metadata(protocol);
     let (subscription, _) = Subscription::decode_blob(&metadata).map_err(|_| MALFORMED)?;
@@ -318,11 +318,11 @@ fn upgrade(
     let (epoch, state) = (group.generation(), MemberState::Stable);
     let metadata = new_metadata(classic, &subscription);
     let pending_revocation = Partitions::new();
-    let member = Member { metadata, epoch, previous_epoch: epoch, state, assigned, pending_revocation };
+    let member = ConsumerGroupMember { metadata, epoch, previous_epoch: epoch, state, assigned, pending_revocation };
     Ok((Arc::clone(&classic.id), member))
 }
 
-fn new_metadata(classic: &classic_members::Member, subscription: &Subscription<'_>) -> ConsumerGroupMemberMetadata {
+fn new_metadata(classic: &ClassicGroupMember, subscription: &Subscription<'_>) -> ConsumerGroupMemberMetadata {
     let mut names: Vec<Arc<str>> = subscription.topics.iter().map(Arc::from).collect();
     names.sort_unstable();
     names.dedup();

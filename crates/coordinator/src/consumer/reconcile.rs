@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use record::TopicId;
 
 use crate::groups::consumer_group_error::ConsumerGroupError;
-use crate::groups::consumer_member::{Member, MemberState};
+use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{CurrentMemberAssignment, PartitionEpochs, Partitions};
 
 /// The input from which the next step of a member's move to its target assignment is computed.
@@ -19,7 +19,6 @@ pub(super) struct ReconciliationInput<'a> {
     pub(super) target: &'a Partitions,
     /// The partitions that the member reports as owned in its request; `None` if the request contains none.
     pub(super) reported: Option<&'a Partitions>,
-    /// The function that returns whether the member subscribes to a topic.
     pub(super) subscribed: &'a dyn Fn(&TopicId) -> bool,
     /// The partitions that any member of the group owns, each with the member epoch in which its owner got it.
     pub(super) partition_epochs: &'a HashMap<TopicId, HashMap<i32, i32>>,
@@ -34,7 +33,7 @@ pub(super) struct ReconciliationInput<'a> {
 /// [`ConsumerGroupError::UnknownState`] if a later version of the software wrote the member's state and the member still owns
 /// partitions.
 pub(super) fn next(
-    member: &Member,
+    member: &ConsumerGroupMember,
     input: &ReconciliationInput<'_>,
 ) -> Result<Option<CurrentMemberAssignment>, ConsumerGroupError> {
     let next = match member.state {
@@ -55,7 +54,7 @@ pub(super) fn next(
     Ok(next.filter(|next| !is_at(member, next)))
 }
 
-fn is_at(member: &Member, next: &CurrentMemberAssignment) -> bool {
+fn is_at(member: &ConsumerGroupMember, next: &CurrentMemberAssignment) -> bool {
     (member.epoch, member.previous_epoch, member.state.number())
         == (next.member_epoch, next.previous_member_epoch, next.state)
         && member.assigned == next.assigned
@@ -71,7 +70,7 @@ fn has_any(reported: Option<&Partitions>, given_up: &Partitions) -> bool {
 
 /// Returns the member's assignment after it has to give up the topics that it no longer subscribes to, without waiting for a new
 /// target; `None` if it owns no partition of such a topic.
-fn drop_unsubscribed(member: &Member, input: &ReconciliationInput<'_>) -> Option<CurrentMemberAssignment> {
+fn drop_unsubscribed(member: &ConsumerGroupMember, input: &ReconciliationInput<'_>) -> Option<CurrentMemberAssignment> {
     if !input.subscription_changed || member.assigned.keys().all(input.subscribed) {
         return None;
     }
@@ -100,7 +99,7 @@ struct TargetDifference {
     others_have_some: bool,
 }
 
-fn advance(member: &Member, epoch: i32, input: &ReconciliationInput<'_>) -> CurrentMemberAssignment {
+fn advance(member: &ConsumerGroupMember, epoch: i32, input: &ReconciliationInput<'_>) -> CurrentMemberAssignment {
     let TargetDifference { mut kept, given_up, added, others_have_some } = difference(member, input);
     // Revocation comes first and in the old epoch, in which the member can still commit these offsets.
     if !given_up.is_empty() && has_any(input.reported, &given_up) {
@@ -114,7 +113,7 @@ fn advance(member: &Member, epoch: i32, input: &ReconciliationInput<'_>) -> Curr
     at(member, input.epoch, state, kept, Partitions::new())
 }
 
-fn difference(member: &Member, input: &ReconciliationInput<'_>) -> TargetDifference {
+fn difference(member: &ConsumerGroupMember, input: &ReconciliationInput<'_>) -> TargetDifference {
     let none = BTreeSet::new();
     let mut difference = TargetDifference::default();
     let topics: BTreeSet<&TopicId> = input.target.keys().chain(member.assigned.keys()).collect();
@@ -141,7 +140,7 @@ fn put(partitions: &mut Partitions, topic: TopicId, of_topic: BTreeSet<i32>) {
 }
 
 fn at(
-    member: &Member,
+    member: &ConsumerGroupMember,
     epoch: i32,
     state: MemberState,
     assigned: Partitions,

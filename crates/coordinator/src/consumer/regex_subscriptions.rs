@@ -6,7 +6,7 @@
 //!
 //! An expression matches only topics that the client of this heartbeat may describe; otherwise a member could find the names of
 //! hidden topics letter by letter. Members with the same expression share its topics, as in Apache Kafka. Unlike there, no member
-//! updates the expressions of others, which may have fewer rights.
+//! updates the expressions of others, whose ACLs may allow less.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::context::ConsumerContext;
 use super::re2_syntax::compile;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
-use crate::groups::consumer_member::Member;
+use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::ResolvedRegularExpression;
 use crate::{Client, Record};
 
@@ -80,7 +80,7 @@ impl ConsumerContext<'_, '_> {
     }
 
     /// Returns whether a heartbeat of `member` must find the topics that match its regular expression.
-    pub(super) fn has_outdated_regex(&self, member: &Member) -> bool {
+    pub(super) fn has_outdated_regex(&self, member: &ConsumerGroupMember) -> bool {
         let is_outdated = |regex| self.are_regexes_due() || self.group.volatile.outdated_regexes.contains(regex);
         member.regex().is_some_and(is_outdated)
     }

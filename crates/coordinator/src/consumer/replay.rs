@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::Record;
 use crate::groups::consumer_group::ConsumerGroup;
-use crate::groups::consumer_member::{Member, MemberState};
+use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ConsumerGroupMemberMetadata, CurrentMemberAssignment, PartitionEpochs, Partitions};
 
 /// Returns the name of the consumer group that a record belongs to; `None` for committed offsets and for records of classic
@@ -41,7 +41,6 @@ fn protocols_of(metadata: &ConsumerGroupMemberMetadata) -> HashSet<&Arc<str>> {
 }
 
 impl ConsumerGroup {
-    /// Applies a record of this consumer group to its state.
     pub(super) fn replay(&mut self, record: &Record) {
         match record {
             Record::ConsumerGroupMetadata { value, .. } => {
@@ -76,7 +75,7 @@ impl ConsumerGroup {
     }
 
     fn put_member(&mut self, id: &Arc<str>, metadata: &ConsumerGroupMemberMetadata) {
-        let mut member = self.members.remove(id).unwrap_or_else(Member::new);
+        let mut member = self.members.remove(id).unwrap_or_else(ConsumerGroupMember::new);
         // In this order: the old metadata may have the same instance id, whose entry must remain.
         self.unsubscribe(id, &member.metadata);
         self.subscribe(id, metadata);
@@ -154,11 +153,11 @@ impl ConsumerGroup {
         let mut member = match (self.members.remove(id), value) {
             (Some(member), _) => member,
             // In a compacted log this record may precede the one of the member's metadata.
-            (None, Some(_)) => Member::new(),
+            (None, Some(_)) => ConsumerGroupMember::new(),
             (None, None) => return,
         };
         let before = self.release_partitions(&member);
-        let empty = Member::new().current_assignment();
+        let empty = ConsumerGroupMember::new().current_assignment();
         let value = value.unwrap_or(&empty);
         member.epoch = value.member_epoch;
         member.previous_epoch = value.previous_member_epoch;
@@ -191,7 +190,7 @@ impl ConsumerGroup {
 
     /// Removes the member's partitions from the group's list of owned partitions. Returns the member epoch in which the member
     /// got each of them.
-    fn release_partitions(&mut self, member: &Member) -> HashMap<(record::TopicId, i32), i32> {
+    fn release_partitions(&mut self, member: &ConsumerGroupMember) -> HashMap<(record::TopicId, i32), i32> {
         let mut since = HashMap::new();
         for (topic, partitions) in member.assigned.iter().chain(&member.pending_revocation) {
             let Some(owned) = self.partition_epochs.get_mut(topic) else { continue };
@@ -207,7 +206,7 @@ impl ConsumerGroup {
     /// it: the epoch in `told`, which is from the member's record, or else that in `before`, or else the present one.
     fn claim_partitions(
         &mut self,
-        member: &Member,
+        member: &ConsumerGroupMember,
         before: &HashMap<(record::TopicId, i32), i32>,
         told: &PartitionEpochs,
     ) {

@@ -12,7 +12,7 @@ use crate::assignor::{Assignor, GroupSpec, NO_OWNER, Subscriber};
 use crate::group_history::Event;
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::records::{Partitions, TargetAssignmentMetadata};
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::{Record, Settings};
 
 impl ConsumerGroup {
@@ -38,7 +38,7 @@ impl ConsumerContext<'_, '_> {
         if self.group.assignment_epoch >= self.group.epoch {
             return;
         }
-        let timer = Timer::Assignment(Arc::clone(&self.group.id));
+        let timer = GroupTimer::Assignment(Arc::clone(&self.group.id));
         match self.time_until_assignment() {
             Duration::ZERO => self.assign_at_once(),
             // A timer that runs already is kept, so that further changes don't postpone the assignment.
@@ -50,7 +50,7 @@ impl ConsumerContext<'_, '_> {
     /// Computes the target assignment for the current group epoch, regardless of the assignment interval.
     pub(super) fn assign_at_once(&mut self) {
         if self.group.assignment_epoch < self.group.epoch {
-            self.timers.cancel(&Timer::Assignment(Arc::clone(&self.group.id)));
+            self.timers.cancel(&GroupTimer::Assignment(Arc::clone(&self.group.id)));
             self.assign();
         }
     }

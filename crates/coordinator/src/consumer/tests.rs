@@ -21,10 +21,10 @@ use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, To
 
 use super::*;
 use crate::Settings;
-use crate::groups::consumer_member::Member;
+use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::Partitions;
 use crate::runtime::step::Now;
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 
 /// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that no
 /// partition has two owners.
@@ -84,15 +84,15 @@ pub(super) fn heartbeat_with<'a>(member: &'a str, epoch: i32, has: &Partitions) 
 fn tick(shard: &mut Shard, step: &mut Step<'_>) {
     while let Some(timer) = shard.timers.take_due(step.now.monotonic) {
         match timer {
-            Timer::Session(group, member) => shard.session_ended(step, &group, &member),
-            Timer::Revocation(group, member) => shard.revocation_ended(step, &group, &member),
-            Timer::ClassicRejoin(group, member) => shard.classic_rejoin_ended(step, &group, &member),
-            Timer::ClassicSync(group, member) => shard.classic_sync_ended(step, &group, &member),
-            Timer::Assignment(group) => shard.assignment_due(step, &group),
-            Timer::JoinPhase(group) => shard.join_phase_ended(step, &group),
-            Timer::SyncPhase(group) => shard.sync_phase_ended(step, &group),
-            Timer::PendingMember(group, member) => shard.pending_member_expired(step, &group, &member),
-            Timer::OffsetExpiry | Timer::DeletedTopics => {}
+            GroupTimer::Session(group, member) => shard.session_ended(step, &group, &member),
+            GroupTimer::Revocation(group, member) => shard.revocation_ended(step, &group, &member),
+            GroupTimer::ClassicRejoin(group, member) => shard.classic_rejoin_ended(step, &group, &member),
+            GroupTimer::ClassicSync(group, member) => shard.classic_sync_ended(step, &group, &member),
+            GroupTimer::Assignment(group) => shard.assignment_due(step, &group),
+            GroupTimer::JoinPhase(group) => shard.join_phase_ended(step, &group),
+            GroupTimer::SyncPhase(group) => shard.sync_phase_ended(step, &group),
+            GroupTimer::PendingMember(group, member) => shard.pending_member_expired(step, &group, &member),
+            GroupTimer::OffsetExpiry | GroupTimer::DeletedTopics => {}
         }
     }
 }
@@ -222,7 +222,8 @@ impl Fixture {
 
     /// Returns the member epoch and the owned partitions of each member, by member id.
     pub(super) fn members(&self) -> BTreeMap<String, (i32, Partitions)> {
-        let member = |(id, member): (&Arc<str>, &Member)| (id.to_string(), (member.epoch, member.assigned.clone()));
+        let member =
+            |(id, member): (&Arc<str>, &ConsumerGroupMember)| (id.to_string(), (member.epoch, member.assigned.clone()));
         self.group().members.iter().map(member).collect()
     }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::context::ConsumerContext;
 use crate::group_history::Departure;
-use crate::groups::consumer_member::{Member, MemberState};
-use crate::runtime::timers::Timer;
+use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{Shard, Step};
 
@@ -32,7 +32,7 @@ impl Shard {
     }
 
     pub(crate) fn revocation_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
-        let waits = |member: &Member| member.state == MemberState::UnrevokedPartitions;
+        let waits = |member: &ConsumerGroupMember| member.state == MemberState::UnrevokedPartitions;
         self.rebalance_timed_out(step, group, member, waits, Departure::RevocationTimeout);
     }
 
@@ -49,7 +49,7 @@ impl Shard {
         step: &mut Step<'_>,
         group: &Arc<str>,
         member: &Arc<str>,
-        waits: impl Fn(&Member) -> bool,
+        waits: impl Fn(&ConsumerGroupMember) -> bool,
         departure: impl Fn(Duration) -> Departure,
     ) {
         let Some(context) = self.consumer_context(step, group) else { return };
@@ -77,15 +77,15 @@ impl ConsumerContext<'_, '_> {
     fn start_timers(&mut self) {
         let now = self.step.now.monotonic;
         for (id, member) in &self.group.members {
-            let timer = |timer: fn(Arc<str>, Arc<str>) -> Timer| timer(Arc::clone(&self.group.id), Arc::clone(id));
-            self.timers.set(timer(Timer::Session), now + self.session_timeout_of(member));
+            let timer = |timer: fn(Arc<str>, Arc<str>) -> GroupTimer| timer(Arc::clone(&self.group.id), Arc::clone(id));
+            self.timers.set(timer(GroupTimer::Session), now + self.session_timeout_of(member));
             if member.classic().is_none() && member.state == MemberState::UnrevokedPartitions {
-                self.timers.set(timer(Timer::Revocation), now + member.rebalance_timeout());
+                self.timers.set(timer(GroupTimer::Revocation), now + member.rebalance_timeout());
             }
         }
     }
 
-    pub(super) fn session_timeout_of(&self, member: &Member) -> Duration {
+    pub(super) fn session_timeout_of(&self, member: &ConsumerGroupMember) -> Duration {
         match member.classic() {
             Some(classic) => Duration::from_millis(u64::try_from(classic.session_timeout_ms).unwrap_or(0)),
             None => self.session_and_heartbeat_interval().0,

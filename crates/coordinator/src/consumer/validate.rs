@@ -10,7 +10,7 @@ use crate::Settings;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{
-    JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member,
+    ConsumerGroupMember, JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH,
 };
 use crate::records::Partitions;
 
@@ -66,7 +66,7 @@ fn check_assignor(name: Option<&str>, settings: &Settings) -> Result<(), Consume
 /// The previous epoch is valid too, because the response with the new one may have been lost. In that case all partitions that
 /// the member reports must be in its assignment.
 pub(super) fn check_epoch(
-    member: &Member,
+    member: &ConsumerGroupMember,
     received: i32,
     reported: Option<&Array<'_, TopicPartitions<'_>>>,
 ) -> Result<(), ConsumerGroupError> {
@@ -99,7 +99,7 @@ impl ConsumerGroup {
         &self,
         instance: &str,
         member: &str,
-    ) -> Result<(&Arc<str>, &Member), ConsumerGroupError> {
+    ) -> Result<(&Arc<str>, &ConsumerGroupMember), ConsumerGroupError> {
         let unknown = || ConsumerGroupError::UnknownInstance(instance.into());
         let (id, state) = self.static_member(instance).ok_or_else(unknown)?;
         if **id != *member {
@@ -155,7 +155,7 @@ impl ConsumerGroup {
     }
 }
 
-fn check_same_epoch(member: &Member, epoch: i32) -> Result<(), ErrorCode> {
+fn check_same_epoch(member: &ConsumerGroupMember, epoch: i32) -> Result<(), ErrorCode> {
     match member.classic() {
         _ if epoch == member.epoch => Ok(()),
         Some(_) => Err(ErrorCode::ILLEGAL_GENERATION),

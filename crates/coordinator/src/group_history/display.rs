@@ -23,9 +23,9 @@ impl fmt::Display for HumanDuration {
 
 /// The reason that a member gave for joining or leaving, which is printed after a colon. Line breaks are escaped, because they
 /// could forge another entry, and the final full stop is left out, because the sentence has one already.
-struct Reason<'a>(&'a str);
+struct ClientReason<'a>(&'a str);
 
-impl fmt::Display for Reason<'_> {
+impl fmt::Display for ClientReason<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.trim_end_matches('.') {
             "" => Ok(()),
@@ -50,7 +50,7 @@ impl fmt::Display for Event {
                 if let Some(instance) = instance {
                     write!(f, ", static as {}", instance.escape_debug())?;
                 }
-                write!(f, ") joined{}.", Reason(reason))
+                write!(f, ") joined{}.", ClientReason(reason))
             }
             Event::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
             Event::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
@@ -85,8 +85,8 @@ impl fmt::Display for Event {
 impl fmt::Display for Departure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Departure::Left(reason) => write!(f, "left{}", Reason(reason)),
-            Departure::Removed(reason) => write!(f, "was removed by an operator{}", Reason(reason)),
+            Departure::Left(reason) => write!(f, "left{}", ClientReason(reason)),
+            Departure::Removed(reason) => write!(f, "was removed by an operator{}", ClientReason(reason)),
             Departure::SessionTimeout(timeout) => {
                 write!(f, "was removed: no heartbeat came within the session timeout of {}", HumanDuration(*timeout))
             }

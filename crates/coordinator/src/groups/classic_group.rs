@@ -8,7 +8,7 @@ use std::time::Duration;
 use wire::ErrorCode;
 use wire::messages::join_group::JoinGroupRequest;
 
-use super::classic_members::{Member, Members};
+use super::classic_members::{ClassicGroupMember, ClassicGroupMembers};
 use super::classic_subscription;
 use crate::Record;
 use crate::records::{BATCH_OVERHEAD, GroupMetadata};
@@ -49,7 +49,7 @@ pub(crate) struct ClassicGroup {
     pub(crate) protocol: Option<Arc<str>>,
     pub(crate) generation: i32,
     pub(crate) leader: Option<Arc<str>>,
-    pub(crate) members: Members,
+    pub(crate) members: ClassicGroupMembers,
     /// The member ids that the coordinator gave to new clients which have not yet joined with them (KIP-394).
     pub(crate) pending: HashSet<Arc<str>>,
     /// `true` if the group had no members when its current rebalance began.
@@ -74,7 +74,7 @@ impl ClassicGroup {
             protocol: None,
             generation: 0,
             leader: None,
-            members: Members::default(),
+            members: ClassicGroupMembers::default(),
             pending: HashSet::new(),
             was_empty: false,
             initial: None,
@@ -90,7 +90,7 @@ impl ClassicGroup {
         let mut group = ClassicGroup::simple();
         for member in &metadata.members {
             let subscription = (Arc::clone(&protocol), Arc::clone(&member.subscription));
-            group.members.insert(Member::of(member, vec![subscription]));
+            group.members.insert(ClassicGroupMember::of(member, vec![subscription]));
         }
         // Only complete generations are written, so a loaded group is never in a rebalance.
         group.state = if group.members.is_empty() { GroupState::Empty } else { GroupState::Stable };
@@ -109,7 +109,7 @@ impl ClassicGroup {
         protocol_type: Arc<str>,
         generation: i32,
         since: i64,
-        members: impl IntoIterator<Item = Member>,
+        members: impl IntoIterator<Item = ClassicGroupMember>,
     ) -> ClassicGroup {
         let mut group = ClassicGroup::simple();
         members.into_iter().for_each(|member| group.members.insert(member));
@@ -172,7 +172,7 @@ impl ClassicGroup {
     }
 
     /// Returns the members of the classic group. Clients that only received a member id are not among them.
-    pub(crate) fn members(&self) -> &Members {
+    pub(crate) fn members(&self) -> &ClassicGroupMembers {
         &self.members
     }
 

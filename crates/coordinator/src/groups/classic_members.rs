@@ -11,16 +11,14 @@ use crate::{JoinedMember, Ticket};
 
 /// The name of a protocol that a member supports, such as an assignor, and the member's subscription in the format of that
 /// protocol.
-pub(crate) type Protocol = (Arc<str>, Arc<[u8]>);
+pub(crate) type SupportedProtocol = (Arc<str>, Arc<[u8]>);
 
 /// A member of a classic group, with its timeouts, protocols and assignment.
 #[derive(Clone, Debug)]
-pub(crate) struct Member {
-    /// The id that the coordinator gave to the member.
+pub(crate) struct ClassicGroupMember {
     pub id: Arc<str>,
     /// The `group.instance.id` of a static member (KIP-345); `None` for a dynamic member.
     pub instance_id: Option<Arc<str>>,
-    /// The `client.id` in the configuration of the member.
     pub client_id: Arc<str>,
     /// The IP address of the member, with a slash in front, as in `/10.0.0.7`.
     pub client_host: Arc<str>,
@@ -29,7 +27,7 @@ pub(crate) struct Member {
     /// The time in milliseconds after which a member without heartbeats is removed from the group.
     pub session_timeout_ms: i32,
     /// The protocols that the member supports, such as assignors, in the order of its preference and without duplicates.
-    pub protocols: Vec<Protocol>,
+    pub protocols: Vec<SupportedProtocol>,
     /// The member's partitions as the group's leader encoded them; empty without an assignment.
     pub assignment: Arc<[u8]>,
     /// `true` if the member has joined and has not yet received a response with a generation.
@@ -40,15 +38,15 @@ pub(crate) struct Member {
     pub(crate) syncing: Option<Ticket>,
 }
 
-impl Member {
+impl ClassicGroupMember {
     /// Creates a member from its record in `__consumer_offsets` and the protocols that it supports, without parked requests.
-    pub(crate) fn of(metadata: &MemberMetadata, protocols: Vec<Protocol>) -> Member {
+    pub(crate) fn of(metadata: &MemberMetadata, protocols: Vec<SupportedProtocol>) -> ClassicGroupMember {
         let rebalance_timeout_ms = match metadata.rebalance_timeout {
             // Version 0 of the record has a session timeout only.
             ..0 => metadata.session_timeout,
             timeout => timeout,
         };
-        Member {
+        ClassicGroupMember {
             id: Arc::clone(&metadata.member_id),
             instance_id: metadata.instance_id.clone(),
             client_id: Arc::clone(&metadata.client_id),
@@ -117,14 +115,14 @@ fn milliseconds(timeout: i32) -> Duration {
 /// All members of a classic group. They are in the order in which they joined, except that the last member takes the place of one
 /// that leaves.
 #[derive(Debug, Default)]
-pub(crate) struct Members {
-    slots: Vec<Member>,
+pub(crate) struct ClassicGroupMembers {
+    slots: Vec<ClassicGroupMember>,
     by_id: HashMap<Arc<str>, usize>,
     by_instance: HashMap<Arc<str>, usize>,
     joining: usize,
     to_sync: usize,
     /// For each protocol, the number of members that support it and the size of their subscriptions.
-    support: HashMap<Arc<str>, Support>,
+    support: HashMap<Arc<str>, ProtocolSupport>,
     /// The number of bytes that all members take in the group's record, without subscriptions and assignments.
     bytes: usize,
     /// The sum of the sizes of all members' assignments, in bytes.
@@ -133,7 +131,7 @@ pub(crate) struct Members {
 
 /// The number of members that support one protocol, and the size of their subscriptions.
 #[derive(Debug, Default)]
-struct Support {
+struct ProtocolSupport {
     members: usize,
     /// The sum of the sizes of the members' subscriptions for this protocol, in bytes.
     bytes: usize,
@@ -142,7 +140,7 @@ struct Support {
 /// The number of bytes that the lengths and timeouts of one member take in the group's record.
 pub(crate) const MEMBER_BYTES: usize = 4 * 2 + 4 * 4;
 
-impl Members {
+impl ClassicGroupMembers {
     pub(crate) fn len(&self) -> usize {
         self.slots.len()
     }
@@ -151,7 +149,7 @@ impl Members {
         self.slots.is_empty()
     }
 
-    pub(crate) fn iter(&self) -> std::slice::Iter<'_, Member> {
+    pub(crate) fn iter(&self) -> std::slice::Iter<'_, ClassicGroupMember> {
         self.slots.iter()
     }
 
@@ -163,11 +161,11 @@ impl Members {
         self.by_instance.get(instance).copied()
     }
 
-    pub(crate) fn at(&self, slot: usize) -> &Member {
+    pub(crate) fn at(&self, slot: usize) -> &ClassicGroupMember {
         &self.slots[slot]
     }
 
-    pub(crate) fn find(&self, id: &str) -> Option<&Member> {
+    pub(crate) fn find(&self, id: &str) -> Option<&ClassicGroupMember> {
         self.slot(id).map(|slot| &self.slots[slot])
     }
 
@@ -183,7 +181,7 @@ impl Members {
 
     /// Adds a member to the group. Removes members with the same id or instance id first, and sends no response to their parked
     /// requests.
-    pub(crate) fn insert(&mut self, member: Member) {
+    pub(crate) fn insert(&mut self, member: ClassicGroupMember) {
         let double = member.instance_id.as_deref().and_then(|instance| self.slot_of_instance(instance));
         if let Some(double) = double {
             self.remove(double);
@@ -206,7 +204,7 @@ impl Members {
     }
 
     /// Removes and returns the member at position `slot`. The last member of the list moves to that position.
-    pub(crate) fn remove(&mut self, slot: usize) -> Member {
+    pub(crate) fn remove(&mut self, slot: usize) -> ClassicGroupMember {
         let member = self.slots.swap_remove(slot);
         self.by_id.remove(&member.id);
         if let Some(instance) = &member.instance_id {
@@ -234,7 +232,7 @@ impl Members {
         self.slots[slot].id = id;
     }
 
-    pub(crate) fn set_protocols(&mut self, slot: usize, protocols: Vec<Protocol>) {
+    pub(crate) fn set_protocols(&mut self, slot: usize, protocols: Vec<SupportedProtocol>) {
         let before = std::mem::take(&mut self.slots[slot].protocols);
         self.support_less(&before);
         self.support_more(&protocols);
@@ -278,7 +276,7 @@ impl Members {
 
     /// Returns the longest rebalance timeout of all members, which is the time that a rebalance waits for them.
     pub(crate) fn rebalance_timeout(&self) -> Duration {
-        self.slots.iter().map(Member::rebalance_timeout).max().unwrap_or_default()
+        self.slots.iter().map(ClassicGroupMember::rebalance_timeout).max().unwrap_or_default()
     }
 
     /// Returns whether all members support `protocol`, such as the assignor `range`.
@@ -314,7 +312,7 @@ impl Members {
 
     /// Returns the protocols that a member names in its JoinGroup request, such as assignors. Only the first of several protocols
     /// with the same name counts. A name that the group already stores is not copied.
-    pub(crate) fn protocols_of(&self, request: &JoinGroupRequest<'_>) -> Vec<Protocol> {
+    pub(crate) fn protocols_of(&self, request: &JoinGroupRequest<'_>) -> Vec<SupportedProtocol> {
         let mut seen = HashSet::new();
         let protocols = request.protocols.iter().filter(|protocol| seen.insert(protocol.name));
         protocols
@@ -325,7 +323,7 @@ impl Members {
             .collect()
     }
 
-    fn support_more(&mut self, protocols: &[Protocol]) {
+    fn support_more(&mut self, protocols: &[SupportedProtocol]) {
         for (name, metadata) in protocols {
             let support = self.support.entry(Arc::clone(name)).or_default();
             support.members += 1;
@@ -333,7 +331,7 @@ impl Members {
         }
     }
 
-    fn support_less(&mut self, protocols: &[Protocol]) {
+    fn support_less(&mut self, protocols: &[SupportedProtocol]) {
         for (name, metadata) in protocols {
             match self.support.get_mut(name) {
                 Some(support) if support.members > 1 => {

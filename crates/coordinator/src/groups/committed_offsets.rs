@@ -16,8 +16,7 @@ pub(crate) type GroupOffsets = BTreeMap<Arc<str>, BTreeMap<i32, OffsetCommit>>;
 
 /// The committed offsets of all groups of a shard. Groups and topics without offsets have no entry.
 #[derive(Debug, Default)]
-pub(crate) struct Offsets {
-    /// The committed offsets by group name, for each group that has any.
+pub(crate) struct CommittedOffsets {
     pub(crate) groups: BTreeMap<Arc<str>, GroupOffsets>,
     /// The empty string, shared by all committed offsets without a text of the client.
     no_metadata: Arc<str>,
@@ -27,12 +26,10 @@ pub(crate) struct Offsets {
     pub(crate) expiry_from: Option<ExpiryCursor>,
     /// The deleted topics whose committed offsets still have to be removed.
     pub(crate) deleted: DeletedTopics,
-    /// The offsets that open transactions will commit.
     pub(crate) pending: PendingOffsets,
 }
 
-impl Offsets {
-    /// Returns the committed offsets of a group, or `None` if it has none.
+impl CommittedOffsets {
     pub(crate) fn of(&self, group: &str) -> Option<&GroupOffsets> {
         self.groups.get(group)
     }
@@ -101,7 +98,7 @@ pub(crate) struct DeletedTopics {
     pub(crate) next: Vec<(Arc<str>, TopicId)>,
 }
 
-impl Offsets {
+impl CommittedOffsets {
     /// Returns the group, topic and partition of the pending offsets that belong to the topics of the current scan. Omits
     /// a partition that also has an offset of a newer topic with the same name, because a tombstone would remove both.
     pub(crate) fn pending_of_deleted(&self) -> Vec<(Arc<str>, Arc<str>, i32)> {

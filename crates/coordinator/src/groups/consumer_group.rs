@@ -8,7 +8,7 @@ use metadata::LogEnd;
 use record::TopicId;
 
 use super::consumer_group_error::ConsumerGroupError;
-use super::consumer_member::Member;
+use super::consumer_member::ConsumerGroupMember;
 use crate::records::{Partitions, ResolvedRegularExpression};
 
 /// A consumer group (KIP-848). All of its state follows from its records in `__consumer_offsets`, except for `volatile`.
@@ -21,7 +21,7 @@ pub(crate) struct ConsumerGroup {
     pub(crate) assignment_epoch: i32,
     /// The time at which the target assignment was computed, in milliseconds since 1970; 0 if unknown.
     pub(crate) assignment_timestamp: i64,
-    pub(crate) members: BTreeMap<Arc<str>, Member>,
+    pub(crate) members: BTreeMap<Arc<str>, ConsumerGroupMember>,
     /// The member ids of the static members, by `group.instance.id`.
     pub(crate) static_members: HashMap<Arc<str>, Arc<str>>,
     /// The partitions that each member is to own after the rebalance, by member id.
@@ -35,7 +35,6 @@ pub(crate) struct ConsumerGroup {
     pub(crate) regex_subscribers: BTreeMap<Arc<str>, usize>,
     /// The names of the topics that match each regular expression.
     pub(crate) resolved_regexes: BTreeMap<Arc<str>, ResolvedRegularExpression>,
-    /// The number of members that use the classic protocol.
     pub(crate) classic_members: usize,
     /// The protocols, such as assignors, that the members with the classic protocol support, each with the number of these
     /// members.
@@ -76,13 +75,12 @@ pub(crate) struct ReconciliationProgress {
     pub(crate) began: Duration,
     /// The number of times that a member reached its target assignment.
     pub(crate) completions: usize,
-    /// `true` if the group's history, the list of its recent events, already contains the event that all members have reached
+    /// `true` if the group's history already contains the event that all members have reached
     /// this target assignment.
     pub(crate) noted: bool,
 }
 
 impl ConsumerGroup {
-    /// Creates a consumer group without members.
     pub(crate) fn new(id: Arc<str>) -> ConsumerGroup {
         ConsumerGroup {
             id,
@@ -125,13 +123,13 @@ impl ConsumerGroup {
     ///
     /// # Errors
     /// [`ConsumerGroupError::UnknownMember`] if the group does not have the member.
-    pub(crate) fn member(&self, id: &str) -> Result<(&Arc<str>, &Member), ConsumerGroupError> {
+    pub(crate) fn member(&self, id: &str) -> Result<(&Arc<str>, &ConsumerGroupMember), ConsumerGroupError> {
         let unknown = || ConsumerGroupError::UnknownMember { member: id.into(), group: Arc::clone(&self.id) };
         self.members.get_key_value(id).ok_or_else(unknown)
     }
 
     /// Returns a static member by its `group.instance.id`; `None` if the group does not have it.
-    pub(crate) fn static_member(&self, instance: &str) -> Option<(&Arc<str>, &Member)> {
+    pub(crate) fn static_member(&self, instance: &str) -> Option<(&Arc<str>, &ConsumerGroupMember)> {
         self.members.get_key_value(self.static_members.get(instance)?)
     }
 }

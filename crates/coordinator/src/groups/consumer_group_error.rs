@@ -29,12 +29,7 @@ pub(crate) enum ConsumerGroupError {
     CannotUpgrade(Arc<str>, &'static str),
     /// The group has no member with the id in the request.
     #[error("Member {} is not a member of group {}.", abbreviated(.member), abbreviated(.group))]
-    UnknownMember {
-        /// The member id in the refused request.
-        member: Box<str>,
-        /// The name of the group that lacks the member.
-        group: Arc<str>,
-    },
+    UnknownMember { member: Box<str>, group: Arc<str> },
     /// The group has no static member with the instance id in the request.
     #[error("Instance id {} is unknown.", abbreviated(.0))]
     UnknownInstance(Box<str>),
@@ -46,9 +41,7 @@ pub(crate) enum ConsumerGroupError {
         abbreviated(.owner)
     )]
     FencedInstance {
-        /// The member id in the refused request.
         member: Box<str>,
-        /// The instance id in the refused request.
         instance: Box<str>,
         /// The id of the member to which the instance id belongs now.
         owner: Arc<str>,
@@ -61,9 +54,7 @@ pub(crate) enum ConsumerGroupError {
         abbreviated(.owner)
     )]
     UnreleasedInstance {
-        /// The id of the member that tries to join with the instance id.
         member: Box<str>,
-        /// The instance id in the refused request.
         instance: Box<str>,
         /// The id of the member that the instance id belongs to.
         owner: Arc<str>,
@@ -75,7 +66,6 @@ pub(crate) enum ConsumerGroupError {
     FencedEpoch {
         /// The comparison of the epoch in the request with the member's current one: `greater` or `smaller`.
         than: &'static str,
-        /// The member epoch in the refused request.
         received: i32,
         /// The current member epoch, as the coordinator knows it.
         known: i32,
@@ -97,7 +87,6 @@ pub(crate) enum ConsumerGroupError {
     /// The member requests an assignor that `group.consumer.assignors` does not contain.
     #[error("ServerAssignor {} is not supported. Supported assignors: {known}.", abbreviated(.name))]
     UnsupportedAssignor {
-        /// The name of the assignor that the member requests.
         name: Box<str>,
         /// The names of the permitted assignors, separated by commas.
         known: String,
@@ -105,7 +94,6 @@ pub(crate) enum ConsumerGroupError {
     /// The member subscribes to topics by an invalid regular expression.
     #[error("SubscribedTopicRegex `{}` is not a valid regular expression: {}.", abbreviated(.regex), abbreviated(.reason))]
     InvalidRegex {
-        /// The invalid regular expression in the request.
         regex: Box<str>,
         /// The reason why the regular expression is invalid, as the parser explains it.
         reason: String,
@@ -113,7 +101,6 @@ pub(crate) enum ConsumerGroupError {
 }
 
 impl ConsumerGroupError {
-    /// Returns Kafka's error code for the response.
     pub(crate) fn code(&self) -> ErrorCode {
         match self {
             ConsumerGroupError::InvalidRequest(_) => ErrorCode::INVALID_REQUEST,

@@ -50,7 +50,7 @@ impl MemberState {
 
 /// A member of a consumer group, with its subscription, epoch and assignment.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Member {
+pub(crate) struct ConsumerGroupMember {
     pub(crate) metadata: ConsumerGroupMemberMetadata,
     pub(crate) epoch: i32,
     pub(crate) previous_epoch: i32,
@@ -59,10 +59,9 @@ pub(crate) struct Member {
     pub(crate) pending_revocation: Partitions,
 }
 
-impl Member {
-    /// Creates a member of a consumer group without metadata and partitions.
-    pub(crate) fn new() -> Member {
-        Member {
+impl ConsumerGroupMember {
+    pub(crate) fn new() -> ConsumerGroupMember {
+        ConsumerGroupMember {
             metadata: ConsumerGroupMemberMetadata {
                 instance_id: None,
                 rack_id: None,

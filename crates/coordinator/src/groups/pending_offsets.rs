@@ -17,15 +17,14 @@ type TopicPartition = (Arc<str>, i32);
 /// The offsets that open transactions will commit, for all groups of a shard.
 #[derive(Debug, Default)]
 pub(crate) struct PendingOffsets {
-    /// The offsets by group and partition.
-    groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, PartitionOffsets>>,
+    groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, PendingPartitionOffsets>>,
     /// The groups and partitions for which each producer has, or had, a pending offset.
     producers: BTreeMap<ProducerId, BTreeSet<(Arc<str>, TopicPartition)>>,
 }
 
 /// The pending offsets of one partition. Their records are numbered from 1, in the order of the log.
 #[derive(Debug, Default)]
-struct PartitionOffsets {
+struct PendingPartitionOffsets {
     /// The latest offset of each producer, with the number of its record.
     producers: BTreeMap<ProducerId, (u64, OffsetCommit)>,
     /// The number of the latest record.

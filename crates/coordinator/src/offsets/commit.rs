@@ -13,7 +13,7 @@ use crate::shard::Group;
 use crate::{Record, Shard, Step};
 
 /// The values of an OffsetCommit request that apply to all its partitions, such as the group.
-pub(super) struct CommitScope {
+pub(super) struct OffsetCommitContext {
     pub(super) group: Arc<str>,
     pub(super) expire_timestamp: Option<i64>,
 }
@@ -44,7 +44,7 @@ impl Shard {
         // Version 5 has removed the retention time from the request (KIP-211).
         let retention = Some(request.retention_time_ms).filter(|_| version <= 4).filter(|retention| *retention != -1);
         let expire_timestamp = retention.map(|retention| step.now.wall.0.saturating_add(retention));
-        let commit = CommitScope { group, expire_timestamp };
+        let commit = OffsetCommitContext { group, expire_timestamp };
         let mut errors = Vec::with_capacity(partitions);
         for topic in &request.topics {
             self.commit_topic(step, &commit, &topic, &mut errors);
@@ -55,7 +55,7 @@ impl Shard {
     fn commit_topic(
         &mut self,
         step: &mut Step<'_>,
-        commit: &CommitScope,
+        commit: &OffsetCommitContext,
         topic: &OffsetCommitRequestTopic<'_>,
         errors: &mut Vec<ErrorCode>,
     ) {
@@ -91,7 +91,7 @@ impl Shard {
     pub(super) fn committed(
         &self,
         step: &Step<'_>,
-        commit: &CommitScope,
+        commit: &OffsetCommitContext,
         topic_id: TopicId,
         partition: &OffsetCommitRequestPartition<'_>,
     ) -> OffsetCommit {

@@ -8,7 +8,7 @@ use wire::ErrorCode;
 use wire::messages::offset_delete::OffsetDeleteRequest;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::{Record, Shard, Step};
 
 impl Shard {
@@ -81,7 +81,7 @@ impl Shard {
     pub fn topics_deleted(&mut self, step: &mut Step<'_>, topics: &[(Arc<str>, TopicId)]) {
         self.offsets.deleted.next.extend_from_slice(topics);
         // A scan that is under way takes these topics up when it has ended.
-        if self.timers.due(&Timer::DeletedTopics).is_none() {
+        if self.timers.due(&GroupTimer::DeletedTopics).is_none() {
             self.delete_offsets_of_deleted_topics(step);
         }
     }
@@ -109,7 +109,7 @@ impl Shard {
                 self.delete_offset(step, &group, &topic, partition);
             }
             if step.records().len() - before >= DELETED_PER_STEP_MAX {
-                return self.timers.set(Timer::DeletedTopics, step.now.monotonic + STEP_INTERVAL);
+                return self.timers.set(GroupTimer::DeletedTopics, step.now.monotonic + STEP_INTERVAL);
             }
         }
     }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::group_checks::ExpiryRule;
 use crate::groups::committed_offsets::ExpiryCursor;
 use crate::records::OffsetCommit;
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{Shard, Step};
 
@@ -30,7 +30,7 @@ impl Shard {
             Some(_) => STEP_INTERVAL,
             None => self.settings.offsets_retention_check,
         };
-        self.timers.set(Timer::OffsetExpiry, step.now.monotonic + pause);
+        self.timers.set(GroupTimer::OffsetExpiry, step.now.monotonic + pause);
     }
 
     /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call continues;

@@ -10,7 +10,7 @@ use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 
-use super::commit::CommitScope;
+use super::commit::OffsetCommitContext;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::pending_offsets::CommittedOffset;
 use crate::shard::Group;
@@ -30,7 +30,8 @@ impl Shard {
             ProducerIdentity { id: ProducerId(request.producer_id), epoch: ProducerEpoch(request.producer_epoch) };
         // The records get the producer's id and epoch, so that the marker of its transaction decides on them (KIP-98).
         step.in_transaction(producer);
-        let (scope, mut errors) = (CommitScope { group, expire_timestamp: None }, Vec::with_capacity(partitions));
+        let (scope, mut errors) =
+            (OffsetCommitContext { group, expire_timestamp: None }, Vec::with_capacity(partitions));
         for topic in &request.topics {
             let name: Arc<str> = topic.name.into();
             let topic_id = step.image.topic(topic.name).map_or(TopicId::ZERO, |topic| topic.id);

@@ -7,7 +7,7 @@ use thiserror::Error;
 use wire::{Array, Message, Reader};
 
 use super::schemas::{
-    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndKey, GroupKey, GroupMember,
+    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey, GroupMember,
     GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
     TargetMemberValue, TargetMetadataValue, TopicPartitions,
 };
@@ -53,9 +53,9 @@ impl Record {
         let key = &mut reader;
         Ok(Some(match kind {
             // Kafka has written the same key with both numbers.
-            0 | 1 => offset_commit(key, Value { kind, bytes: value })?,
+            0 | 1 => offset_commit(key, EncodedValue { kind, bytes: value })?,
             2 => {
-                let value = Value { kind, bytes: value }.read(4, 4, group_metadata)?;
+                let value = EncodedValue { kind, bytes: value }.read(4, 4, group_metadata)?;
                 Record::GroupMetadata { group: group(key)?, value }
             }
             3 => {
@@ -65,12 +65,12 @@ impl Record {
                 };
                 Record::ConsumerGroupMetadata {
                     group: group(key)?,
-                    value: Value { kind, bytes: value }.read(0, 0, read)?,
+                    value: EncodedValue { kind, bytes: value }.read(0, 0, read)?,
                 }
             }
             5 => {
                 let (group, member) = group_and(key)?;
-                let value = Value { kind, bytes: value }.read(0, 0, member_metadata)?;
+                let value = EncodedValue { kind, bytes: value }.read(0, 0, member_metadata)?;
                 Record::ConsumerGroupMemberMetadata { group, member, value }
             }
             6 => {
@@ -78,23 +78,23 @@ impl Record {
                     assignment_epoch: value.assignment_epoch,
                     assignment_timestamp: value.assignment_timestamp,
                 };
-                let value = Value { kind, bytes: value }.read(0, 0, read)?;
+                let value = EncodedValue { kind, bytes: value }.read(0, 0, read)?;
                 Record::ConsumerGroupTargetAssignmentMetadata { group: group(key)?, value }
             }
             7 => {
                 let (group, member) = group_and(key)?;
                 let read = |value: TargetMemberValue<'_>| partitions(value.topic_partitions);
-                let value = Value { kind, bytes: value }.read(0, 0, read)?;
+                let value = EncodedValue { kind, bytes: value }.read(0, 0, read)?;
                 Record::ConsumerGroupTargetAssignmentMember { group, member, value }
             }
             8 => {
                 let (group, member) = group_and(key)?;
-                let value = Value { kind, bytes: value }.read(0, 0, current_assignment)?;
+                let value = EncodedValue { kind, bytes: value }.read(0, 0, current_assignment)?;
                 Record::ConsumerGroupCurrentMemberAssignment { group, member, value }
             }
             16 => {
                 let (group, regex) = group_and(key)?;
-                let value = Value { kind, bytes: value }.read(0, 0, regular_expression)?;
+                let value = EncodedValue { kind, bytes: value }.read(0, 0, regular_expression)?;
                 Record::ConsumerGroupRegularExpression { group, regex, value }
             }
             _ => return Ok(None),
@@ -103,12 +103,12 @@ impl Record {
 }
 
 /// The encoded value of a record of `__consumer_offsets`, with the number of the record's type.
-struct Value<'a> {
+struct EncodedValue<'a> {
     kind: i16,
     bytes: Option<&'a [u8]>,
 }
 
-impl<'a> Value<'a> {
+impl<'a> EncodedValue<'a> {
     /// Decodes the value of a record of `__consumer_offsets`, and converts it by the function `made`; returns `None` for a
     /// tombstone. The value begins with its version, which must be 0 to `newest`. From the version `flexible` on, it has the
     /// flexible encoding (KIP-482).
@@ -136,10 +136,10 @@ fn group(key: &mut Reader<'_>) -> Result<Arc<str>, DecodeError> {
 }
 
 fn group_and(key: &mut Reader<'_>) -> Result<(Arc<str>, Arc<str>), DecodeError> {
-    GroupAndKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
+    GroupAndNameKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
 }
 
-fn offset_commit(key: &mut Reader<'_>, value: Value<'_>) -> Result<Record, DecodeError> {
+fn offset_commit(key: &mut Reader<'_>, value: EncodedValue<'_>) -> Result<Record, DecodeError> {
     let key = OffsetCommitKey::decode(key, 0).map_err(DecodeError::Key)?;
     let read = |value: OffsetCommitValue<'_>| OffsetCommit {
         offset: value.offset,

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use wire::{Message, Writer};
 
 use super::schemas::{
-    Classic, ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndKey, GroupKey,
-    GroupMember, GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
-    TargetMemberValue, TargetMetadataValue, TopicPartitions,
+    ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey,
+    GroupMember, GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, OptionalClassicMember,
+    RegularExpressionValue, TargetMemberValue, TargetMetadataValue, TopicPartitions,
 };
 use super::{
     ConsumerGroupMemberMetadata, GroupMetadata, MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record,
@@ -102,8 +102,8 @@ fn record<'a>(kind: i16, key: &impl Message<'a>, value: Option<Vec<u8>>) -> Enco
     EncodedRecord { key: bytes(kind, key, kind, false), value }
 }
 
-fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupAndKey<'a> {
-    GroupAndKey { group, name }
+fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupAndNameKey<'a> {
+    GroupAndNameKey { group, name }
 }
 
 fn flexible<'a>(version: i16, message: &impl Message<'a>) -> Vec<u8> {
@@ -178,7 +178,7 @@ fn member_metadata(value: &ConsumerGroupMemberMetadata) -> Vec<u8> {
         subscribed_topic_regex: value.subscribed_topic_regex.as_deref(),
         rebalance_timeout_ms: value.rebalance_timeout_ms,
         server_assignor: value.server_assignor.as_deref(),
-        classic: Classic(classic),
+        classic: OptionalClassicMember(classic),
     };
     flexible(0, &layout)
 }

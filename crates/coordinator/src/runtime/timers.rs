@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// The purpose of a timer, with the names of the group and the member that it is for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Timer {
+pub enum GroupTimer {
     /// The time by which the member (second field) must have sent a heartbeat; otherwise it is removed from its group.
     Session(Arc<str>, Arc<str>),
     /// The time by which a new member must join with the id that it received (KIP-394).
@@ -36,7 +36,7 @@ pub enum Timer {
 
 /// The time at which a timer expires, and the time at which the heap has an entry for the timer.
 #[derive(Clone, Copy, Debug)]
-struct Due {
+struct TimerDeadline {
     at: Duration,
     /// The monotonic time of the timer's earliest entry in the heap. The timer expires at this time or later.
     queued: Duration,
@@ -44,8 +44,8 @@ struct Due {
 
 /// The timers of a shard, such as those of its groups and members.
 #[derive(Debug)]
-pub struct Timers<T = Timer> {
-    due: HashMap<T, Due>,
+pub struct Timers<T = GroupTimer> {
+    due: HashMap<T, TimerDeadline>,
     /// A heap with an entry for each timer at its expiry time or earlier, and perhaps outdated entries, which are ignored.
     queue: BinaryHeap<Reverse<(Duration, T)>>,
 }
@@ -66,7 +66,7 @@ impl<T: Clone + Ord + Hash> Timers<T> {
             due.at = at;
             return;
         }
-        self.due.insert(timer.clone(), Due { at, queued: at });
+        self.due.insert(timer.clone(), TimerDeadline { at, queued: at });
         self.queue.push(Reverse((at, timer)));
         self.shrink();
     }
@@ -124,8 +124,8 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn session(member: &str) -> Timer {
-        Timer::Session("g".into(), member.into())
+    fn session(member: &str) -> GroupTimer {
+        GroupTimer::Session("g".into(), member.into())
     }
 
     #[test]

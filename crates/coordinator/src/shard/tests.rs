@@ -53,7 +53,7 @@ fn decoded(log: &[Record]) -> Vec<Record> {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Op {
+enum ShardOperation {
     CommitScope { group: usize, topic: usize, partition: i32, offset: i64 },
     CommitFor { group: usize, topic: usize, days: i64 },
     Forget { group: usize, topic: usize, partition: i32 },
@@ -67,17 +67,17 @@ enum Op {
 const GROUPS: [&str; 4] = ["a", "b", "c", ""];
 const TOPICS: [&str; 3] = ["t1", "t2", "gone"];
 
-fn op() -> impl Strategy<Value = Op> {
+fn op() -> impl Strategy<Value = ShardOperation> {
     prop_oneof![
         6 => (0..4_usize, 0..3_usize, 0..3, 0..99_i64)
-            .prop_map(|(group, topic, partition, offset)| Op::CommitScope { group, topic, partition, offset }),
-        2 => (0..4_usize, 0..2_usize, 0..9_i64).prop_map(|(group, topic, days)| Op::CommitFor { group, topic, days }),
-        2 => (0..4_usize, 0..3_usize, 0..3).prop_map(|(group, topic, partition)| Op::Forget { group, topic, partition }),
-        1 => (0..4_usize).prop_map(|group| Op::End { group }),
-        1 => (0..2_usize).prop_map(|topic| Op::DeleteTopic { topic }),
-        1 => (1..4_u64).prop_map(|days| Op::Pass { days }),
-        1 => (0..3_usize, any::<bool>()).prop_map(|(group, is_consumer)| Op::Form { group, is_consumer }),
-        1 => (0..3_usize).prop_map(|group| Op::Empty { group }),
+            .prop_map(|(group, topic, partition, offset)| ShardOperation::CommitScope { group, topic, partition, offset }),
+        2 => (0..4_usize, 0..2_usize, 0..9_i64).prop_map(|(group, topic, days)| ShardOperation::CommitFor { group, topic, days }),
+        2 => (0..4_usize, 0..3_usize, 0..3).prop_map(|(group, topic, partition)| ShardOperation::Forget { group, topic, partition }),
+        1 => (0..4_usize).prop_map(|group| ShardOperation::End { group }),
+        1 => (0..2_usize).prop_map(|topic| ShardOperation::DeleteTopic { topic }),
+        1 => (1..4_u64).prop_map(|days| ShardOperation::Pass { days }),
+        1 => (0..3_usize, any::<bool>()).prop_map(|(group, is_consumer)| ShardOperation::Form { group, is_consumer }),
+        1 => (0..3_usize).prop_map(|group| ShardOperation::Empty { group }),
     ]
 }
 
@@ -116,37 +116,37 @@ fn empties(fixture: &mut Fixture, name: &str) {
     }
 }
 
-fn run(fixture: &mut Fixture, op: Op) {
+fn run(fixture: &mut Fixture, op: ShardOperation) {
     match op {
-        Op::CommitScope { group, topic, partition, offset } => {
+        ShardOperation::CommitScope { group, topic, partition, offset } => {
             fixture.commit(GROUPS[group], TOPICS[topic], partition, offset);
         }
-        Op::CommitFor { group, topic, days } => {
+        ShardOperation::CommitFor { group, topic, days } => {
             let partition = OffsetCommitRequestPartition { committed_leader_epoch: 3, ..at(0, days) };
             let topics = vec![named(TOPICS[topic], vec![partition])];
             let retention_time_ms = days * DAY as i64 * 1000;
             let request = OffsetCommitRequest { retention_time_ms, ..request(GROUPS[group], "", -1, topics) };
             fixture.commits(4, &request);
         }
-        Op::Forget { group, topic, partition } => {
+        ShardOperation::Forget { group, topic, partition } => {
             let partitions = vec![OffsetDeleteRequestPartition { partition_index: partition }].into();
             let topics = vec![OffsetDeleteRequestTopic { name: TOPICS[topic], partitions }].into();
             let request = OffsetDeleteRequest { group_id: GROUPS[group], topics };
             let _refused = fixture.call(|shard, step| shard.offset_delete(step, &request)).0;
         }
-        Op::End { group } => {
+        ShardOperation::End { group } => {
             fixture.call(|shard, step| shard.delete_group(step, GROUPS[group]));
         }
-        Op::DeleteTopic { topic } => {
+        ShardOperation::DeleteTopic { topic } => {
             let topics = [(TOPICS[topic].into(), topic_id(topic as u8 + 1))];
             fixture.call(|shard, step| shard.topics_deleted(step, &topics));
         }
-        Op::Pass { days } => {
+        ShardOperation::Pass { days } => {
             // The other timers are not run, because the sessions of the members would expire.
             fixture.after(days * DAY).call(|shard, step| shard.expire_offsets(step));
         }
-        Op::Form { group, is_consumer } => form(fixture, GROUPS[group], is_consumer),
-        Op::Empty { group } => empties(fixture, GROUPS[group]),
+        ShardOperation::Form { group, is_consumer } => form(fixture, GROUPS[group], is_consumer),
+        ShardOperation::Empty { group } => empties(fixture, GROUPS[group]),
     }
 }
 

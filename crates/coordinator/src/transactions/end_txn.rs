@@ -26,7 +26,7 @@ pub struct Ending {
 }
 
 /// The answer to a request to end a transaction: what the coordinator has to do for it.
-enum EndAnswer {
+enum EndTxnAction {
     /// The transaction ends now.
     Decide,
     /// The request was sent again, and everything is done.
@@ -56,7 +56,7 @@ impl Transactions {
         if transaction.state.is_ending() {
             return Err(ErrorCode::CONCURRENT_TRANSACTIONS.into());
         }
-        if let EndAnswer::Repeated = answer_with_own_epochs(transaction, sender.producer, result)? {
+        if let EndTxnAction::Repeated = answer_with_own_epochs(transaction, sender.producer, result)? {
             return Ok(transaction.identity());
         }
         let (id, transaction) = (Arc::clone(id), transaction.clone());
@@ -159,7 +159,7 @@ fn answer_with_own_epochs(
     transaction: &Transaction,
     producer: ProducerIdentity,
     result: TransactionResult,
-) -> Result<EndAnswer, ErrorCode> {
+) -> Result<EndTxnAction, ErrorCode> {
     // A repeated request has the old producer id, if the first one has used up its epochs.
     let has_changed_id = transaction.previous_producer_id == producer.id
         && transaction.producer_id != producer.id
@@ -171,20 +171,20 @@ fn answer_with_own_epochs(
     let is_repeated = has_changed_id || transaction.epoch.0 == producer.epoch.0.wrapping_add(1);
     let is_present = producer == transaction.identity();
     match transaction.state {
-        TransactionState::Ongoing if is_present => Ok(EndAnswer::Decide),
+        TransactionState::Ongoing if is_present => Ok(EndTxnAction::Decide),
         TransactionState::Empty if is_present => only_abort(result),
         TransactionState::Ongoing | TransactionState::Empty => Err(ErrorCode::PRODUCER_FENCED),
         state if is_repeated && state.result() != result => Err(ErrorCode::INVALID_TXN_STATE),
-        _ if is_repeated => Ok(EndAnswer::Repeated),
+        _ if is_repeated => Ok(EndTxnAction::Repeated),
         _ if is_present => only_abort(result),
         _ => Err(ErrorCode::PRODUCER_FENCED),
     }
 }
 
 /// Answers a producer that has no open transaction: it may abort, but there is nothing to commit.
-fn only_abort(result: TransactionResult) -> Result<EndAnswer, ErrorCode> {
+fn only_abort(result: TransactionResult) -> Result<EndTxnAction, ErrorCode> {
     match result {
-        TransactionResult::Abort => Ok(EndAnswer::Decide),
+        TransactionResult::Abort => Ok(EndTxnAction::Decide),
         TransactionResult::Commit => Err(ErrorCode::INVALID_TXN_STATE),
     }
 }

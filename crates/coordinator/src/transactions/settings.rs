@@ -14,7 +14,6 @@ pub struct TransactionSettings {
 }
 
 impl Default for TransactionSettings {
-    /// Returns Kafka's default settings.
     fn default() -> TransactionSettings {
         TransactionSettings {
             timeout_max: Duration::from_secs(15 * 60),

@@ -53,7 +53,6 @@ pub(super) fn next_epoch(epoch: ProducerEpoch) -> ProducerEpoch {
 }
 
 impl Transactions {
-    /// Returns a transactional id with its transaction.
     pub(super) fn known(&self, id: &str) -> Result<(&Arc<str>, &Transaction), ErrorCode> {
         let (id, entry) = self.transactions.get_key_value(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
         Ok((id, &entry.transaction))

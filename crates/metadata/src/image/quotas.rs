@@ -35,7 +35,7 @@ pub struct AppliedQuota {
 
 /// The way in which a quota names one property of its clients.
 #[derive(Debug, Clone, Copy)]
-enum Named {
+enum QuotaEntityMatch {
     /// The quota names the value of the property.
     Itself,
     /// The quota is for all values that have no quota of their own.
@@ -46,29 +46,29 @@ enum Named {
 
 /// The ways in which a quota can name the user and the client id of a client. The first one for which there is a quota applies, as in
 /// Apache Kafka.
-const PRECEDENCE: [(Named, Named); 8] = [
-    (Named::Itself, Named::Itself),
-    (Named::Itself, Named::ByDefault),
-    (Named::Itself, Named::Not),
-    (Named::ByDefault, Named::Itself),
-    (Named::ByDefault, Named::ByDefault),
-    (Named::ByDefault, Named::Not),
-    (Named::Not, Named::Itself),
-    (Named::Not, Named::ByDefault),
+const PRECEDENCE: [(QuotaEntityMatch, QuotaEntityMatch); 8] = [
+    (QuotaEntityMatch::Itself, QuotaEntityMatch::Itself),
+    (QuotaEntityMatch::Itself, QuotaEntityMatch::ByDefault),
+    (QuotaEntityMatch::Itself, QuotaEntityMatch::Not),
+    (QuotaEntityMatch::ByDefault, QuotaEntityMatch::Itself),
+    (QuotaEntityMatch::ByDefault, QuotaEntityMatch::ByDefault),
+    (QuotaEntityMatch::ByDefault, QuotaEntityMatch::Not),
+    (QuotaEntityMatch::Not, QuotaEntityMatch::Itself),
+    (QuotaEntityMatch::Not, QuotaEntityMatch::ByDefault),
 ];
 
-impl Named {
+impl QuotaEntityMatch {
     fn property(self, kind: &str, value: &str) -> Option<QuotaEntity> {
         let name = match self {
-            Named::Itself => Some(value.into()),
-            Named::ByDefault => None,
-            Named::Not => return None,
+            QuotaEntityMatch::Itself => Some(value.into()),
+            QuotaEntityMatch::ByDefault => None,
+            QuotaEntityMatch::Not => return None,
         };
         Some(QuotaEntity { entity_type: kind.into(), entity_name: name })
     }
 
     fn is_named(self) -> bool {
-        !matches!(self, Named::Not)
+        !matches!(self, QuotaEntityMatch::Not)
     }
 }
 
@@ -98,15 +98,15 @@ impl ClientQuotas {
                 limit,
                 is_of_user: by_user.is_named(),
                 is_of_client_id: by_client_id.is_named(),
-                names_user: matches!(by_user, Named::Itself),
+                names_user: matches!(by_user, QuotaEntityMatch::Itself),
             })
         })
     }
 
     /// Returns the quota `key` of an IP address; `None` if the address has no such limit.
     pub fn of_ip(&self, key: &str, address: &str) -> Option<f64> {
-        let owner = |named: Named| named.property(IP, address).into_iter().collect();
-        self.get(&owner(Named::Itself), key).or_else(|| self.get(&owner(Named::ByDefault), key))
+        let owner = |named: QuotaEntityMatch| named.property(IP, address).into_iter().collect();
+        self.get(&owner(QuotaEntityMatch::Itself), key).or_else(|| self.get(&owner(QuotaEntityMatch::ByDefault), key))
     }
 
     /// Applies a record about quotas.

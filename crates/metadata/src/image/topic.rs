@@ -181,12 +181,12 @@ pub struct Partition {
     /// The number of the partition's current state, which rises with each change of leader or replicas.
     pub partition_epoch: i32,
     /// The fields that few partitions have; `None` if all of them are empty.
-    rare: Option<Box<Rare>>,
+    rare: Option<Box<RarePartitionFields>>,
 }
 
 /// The state of a partition during a reassignment or after a failure.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct Rare {
+struct RarePartitionFields {
     removing_replicas: Vec<BrokerId>,
     adding_replicas: Vec<BrokerId>,
     elr: Vec<BrokerId>,
@@ -261,7 +261,7 @@ impl Partition {
             rare: None,
         };
         partition.with_rare(|rare| {
-            *rare = Rare {
+            *rare = RarePartitionFields {
                 removing_replicas: r.removing_replicas.clone(),
                 adding_replicas: r.adding_replicas.clone(),
                 elr: r.eligible_leader_replicas.clone().unwrap_or_default(),
@@ -301,10 +301,10 @@ impl Partition {
     }
 
     /// Changes the fields that few partitions have, and frees their memory if they are empty afterwards.
-    fn with_rare(&mut self, change: impl FnOnce(&mut Rare)) {
+    fn with_rare(&mut self, change: impl FnOnce(&mut RarePartitionFields)) {
         let mut rare = self.rare.take().map(|rare| *rare).unwrap_or_default();
         change(&mut rare);
-        self.rare = (rare != Rare::default()).then(|| Box::new(rare));
+        self.rare = (rare != RarePartitionFields::default()).then(|| Box::new(rare));
     }
 }
 

@@ -42,7 +42,7 @@ impl AccessControlEntryRecord {
         }
     }
 
-    /// Returns the access rule in the record; `None` if the record has numbers that this software doesn't know.
+    /// Returns the ACL in the record; `None` if the record has numbers that this software doesn't know.
     pub fn acl(&self) -> Option<Acl> {
         Some(Acl {
             resource_type: ResourceType::from_code(self.resource_type)?,

@@ -14,7 +14,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-fn life() -> Life {
+fn lifecycle() -> Life {
     Life::new(NODE, INCARNATION, -1, Timing::default(), ms(0))
 }
 
@@ -50,33 +50,33 @@ fn accepted(epoch: i64, is_fenced: bool) -> LifeAnswer {
     LifeAnswer::Heartbeat { epoch, error_code: NONE, is_fenced, should_shut_down: false }
 }
 
-/// Returns a life that is registered with epoch 5 and unfenced at 0 ms.
+/// Returns a lifecycle that is registered with epoch 5 and unfenced at 0 ms.
 fn unfenced() -> Life {
-    let mut life = life();
-    life.next(ms(0));
-    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(0));
-    life.applied(&registered(5));
-    life.logs_opened();
-    assert!(!heartbeat(life.next(ms(0))).want_fence);
-    life.received(accepted(5, false), ms(0));
-    life
+    let mut lifecycle = lifecycle();
+    lifecycle.next(ms(0));
+    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(0));
+    lifecycle.applied(&registered(5));
+    lifecycle.logs_opened();
+    assert!(!heartbeat(lifecycle.next(ms(0))).want_fence);
+    lifecycle.received(accepted(5, false), ms(0));
+    lifecycle
 }
 
 #[test]
 fn a_broker_is_unfenced_when_it_has_its_registration_and_its_logs() {
-    let mut life = life();
-    assert_eq!(life.next(ms(0)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: -1 }));
-    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(3));
-    assert_eq!(life.epoch(), Some(5));
-    assert!(heartbeat(life.next(ms(3))).want_fence);
-    life.received(accepted(5, true), ms(4));
-    assert_eq!(life.next(ms(4)), Action::Wait(ms(2_004)));
-    life.logs_opened();
-    assert_eq!(life.next(ms(4)), Action::Wait(ms(2_004)), "the metadata are missing");
-    life.applied(&registered(4));
-    assert!(!life.registration_applied(), "this is the registration of an earlier process");
-    life.applied(&registered(5));
-    assert!(life.registration_applied());
+    let mut lifecycle = lifecycle();
+    assert_eq!(lifecycle.next(ms(0)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: -1 }));
+    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(3));
+    assert_eq!(lifecycle.epoch(), Some(5));
+    assert!(heartbeat(lifecycle.next(ms(3))).want_fence);
+    lifecycle.received(accepted(5, true), ms(4));
+    assert_eq!(lifecycle.next(ms(4)), Action::Wait(ms(2_004)));
+    lifecycle.logs_opened();
+    assert_eq!(lifecycle.next(ms(4)), Action::Wait(ms(2_004)), "the metadata are missing");
+    lifecycle.applied(&registered(4));
+    assert!(!lifecycle.registration_applied(), "this is the registration of an earlier process");
+    lifecycle.applied(&registered(5));
+    assert!(lifecycle.registration_applied());
     let expected = Heartbeat {
         epoch: 5,
         metadata_offset: Offset(0),
@@ -85,36 +85,36 @@ fn a_broker_is_unfenced_when_it_has_its_registration_and_its_logs() {
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: None,
     };
-    assert_eq!(heartbeat(life.next(ms(5))), expected, "without waiting for the interval");
-    assert!(life.fenced_from() <= ms(5));
-    life.received(accepted(5, false), ms(6));
-    assert!(life.fenced_from() > ms(6));
-    assert_eq!(life.next(ms(6)), Action::Wait(ms(2_006)));
+    assert_eq!(heartbeat(lifecycle.next(ms(5))), expected, "without waiting for the interval");
+    assert!(lifecycle.fenced_from() <= ms(5));
+    lifecycle.received(accepted(5, false), ms(6));
+    assert!(lifecycle.fenced_from() > ms(6));
+    assert_eq!(lifecycle.next(ms(6)), Action::Wait(ms(2_006)));
 }
 
 #[test]
 fn a_broker_without_heartbeats_counts_itself_as_fenced() {
-    let mut life = unfenced();
-    life.next(ms(2_000));
-    life.received(LifeAnswer::Nothing, ms(2_100));
-    assert!(life.fenced_from() > ms(8_999));
-    assert!(life.fenced_from() <= ms(9_000));
-    assert!(!heartbeat(life.next(ms(9_100))).want_fence, "the next heartbeat ends it");
-    life.received(accepted(5, false), ms(9_100));
-    assert!(life.fenced_from() > ms(9_100));
+    let mut lifecycle = unfenced();
+    lifecycle.next(ms(2_000));
+    lifecycle.received(LifeAnswer::Nothing, ms(2_100));
+    assert!(lifecycle.fenced_from() > ms(8_999));
+    assert!(lifecycle.fenced_from() <= ms(9_000));
+    assert!(!heartbeat(lifecycle.next(ms(9_100))).want_fence, "the next heartbeat ends it");
+    lifecycle.received(accepted(5, false), ms(9_100));
+    assert!(lifecycle.fenced_from() > ms(9_100));
 }
 
 #[test]
 fn failures_are_repeated_with_growing_pauses() {
-    let mut life = unfenced();
+    let mut lifecycle = unfenced();
     let (mut now, mut pauses) = (ms(2_000), Vec::new());
     for _ in 0..6 {
-        heartbeat(life.next(now));
-        life.received(
+        heartbeat(lifecycle.next(now));
+        lifecycle.received(
             LifeAnswer::Heartbeat { epoch: 5, error_code: NOT_CONTROLLER, is_fenced: true, should_shut_down: false },
             now,
         );
-        let Action::Wait(next) = life.next(now) else { panic!("the broker doesn't wait") };
+        let Action::Wait(next) = lifecycle.next(now) else { panic!("the broker doesn't wait") };
         pauses.push((next - now).as_millis());
         now = next;
     }
@@ -123,17 +123,20 @@ fn failures_are_repeated_with_growing_pauses() {
 
 #[test]
 fn a_stale_epoch_leads_to_a_new_registration() {
-    let mut life = unfenced();
-    life.next(ms(2_000));
+    let mut lifecycle = unfenced();
+    lifecycle.next(ms(2_000));
     let stale =
         LifeAnswer::Heartbeat { epoch: 5, error_code: STALE_BROKER_EPOCH, is_fenced: true, should_shut_down: false };
-    life.received(stale, ms(2_000));
-    assert_eq!((life.epoch(), life.registration_applied()), (None, false));
-    assert_eq!(life.next(ms(2_050)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: 5 }));
-    life.received(LifeAnswer::Registration { error_code: NONE, epoch: 9 }, ms(2_060));
-    assert!(heartbeat(life.next(ms(2_060))).want_fence, "the metadata have only the old registration");
-    life.received(accepted(5, false), ms(2_061));
-    assert!(life.fenced_from() <= ms(2_061), "this is the response to an old heartbeat");
+    lifecycle.received(stale, ms(2_000));
+    assert_eq!((lifecycle.epoch(), lifecycle.registration_applied()), (None, false));
+    assert_eq!(
+        lifecycle.next(ms(2_050)),
+        Action::Register(Registration { incarnation: INCARNATION, previous_epoch: 5 })
+    );
+    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 9 }, ms(2_060));
+    assert!(heartbeat(lifecycle.next(ms(2_060))).want_fence, "the metadata have only the old registration");
+    lifecycle.received(accepted(5, false), ms(2_061));
+    assert!(lifecycle.fenced_from() <= ms(2_061), "this is the response to an old heartbeat");
 }
 
 #[test]
@@ -143,10 +146,10 @@ fn a_refused_registration_ends_the_process_with_a_reason() {
         (UNSUPPORTED_VERSION, Refusal::Feature),
         (INVALID_REGISTRATION, Refusal::Directories),
     ] {
-        let mut life = life();
-        life.next(ms(0));
-        life.received(LifeAnswer::Registration { error_code, epoch: -1 }, ms(0));
-        assert_eq!(life.next(ms(0)), Action::End(End::Refused(refusal)));
+        let mut lifecycle = lifecycle();
+        lifecycle.next(ms(0));
+        lifecycle.received(LifeAnswer::Registration { error_code, epoch: -1 }, ms(0));
+        assert_eq!(lifecycle.next(ms(0)), Action::End(End::Refused(refusal)));
     }
 }
 
@@ -157,10 +160,10 @@ fn a_registration_is_tried_for_a_minute() {
         (LifeAnswer::Registration { error_code: DUPLICATE_BROKER_REGISTRATION, epoch: -1 }, Refusal::IdInUse(NODE)),
         (LifeAnswer::Registration { error_code: NOT_CONTROLLER, epoch: -1 }, Refusal::Error(NOT_CONTROLLER)),
     ] {
-        let (mut life, mut now) = (life(), ms(0));
+        let (mut lifecycle, mut now) = (lifecycle(), ms(0));
         let end = loop {
-            match life.next(now) {
-                Action::Register(_) => life.received(answer, now),
+            match lifecycle.next(now) {
+                Action::Register(_) => lifecycle.received(answer, now),
                 Action::Wait(until) => now = until,
                 Action::Heartbeat(_) => panic!("the broker isn't registered"),
                 Action::End(end) => break end,
@@ -173,35 +176,35 @@ fn a_registration_is_tried_for_a_minute() {
 
 #[test]
 fn a_broker_stops_when_the_controller_permits_it() {
-    let mut life = unfenced();
-    life.stop(ms(100));
-    assert!(heartbeat(life.next(ms(100))).want_shut_down);
-    life.received(accepted(5, false), ms(100));
-    assert_eq!(life.next(ms(100)), Action::Wait(ms(200)));
-    assert!(heartbeat(life.next(ms(200))).want_shut_down);
-    life.received(
+    let mut lifecycle = unfenced();
+    lifecycle.stop(ms(100));
+    assert!(heartbeat(lifecycle.next(ms(100))).want_shut_down);
+    lifecycle.received(accepted(5, false), ms(100));
+    assert_eq!(lifecycle.next(ms(100)), Action::Wait(ms(200)));
+    assert!(heartbeat(lifecycle.next(ms(200))).want_shut_down);
+    lifecycle.received(
         LifeAnswer::Heartbeat { epoch: 5, error_code: NONE, is_fenced: true, should_shut_down: true },
         ms(201),
     );
-    assert_eq!(life.next(ms(201)), Action::End(End::Stopped { is_permitted: true }));
+    assert_eq!(lifecycle.next(ms(201)), Action::End(End::Stopped { is_permitted: true }));
 }
 
 #[test]
 fn a_broker_stops_without_permission_if_no_controller_responds() {
-    let mut life = unfenced();
-    life.stop(ms(1_000));
-    life.next(ms(1_000));
-    life.received(LifeAnswer::Nothing, ms(1_000));
-    life.next(ms(5_499));
-    assert_eq!(life.next(ms(5_500)), Action::End(End::Stopped { is_permitted: false }));
+    let mut lifecycle = unfenced();
+    lifecycle.stop(ms(1_000));
+    lifecycle.next(ms(1_000));
+    lifecycle.received(LifeAnswer::Nothing, ms(1_000));
+    lifecycle.next(ms(5_499));
+    assert_eq!(lifecycle.next(ms(5_500)), Action::End(End::Stopped { is_permitted: false }));
 }
 
 #[test]
 fn a_controller_that_never_permits_the_stop_can_t_prevent_it() {
-    let (mut life, mut now) = (unfenced(), ms(0));
-    life.stop(now);
-    while life.next(now) != Action::End(End::Stopped { is_permitted: false }) {
-        life.received(accepted(5, false), now);
+    let (mut lifecycle, mut now) = (unfenced(), ms(0));
+    lifecycle.stop(now);
+    while lifecycle.next(now) != Action::End(End::Stopped { is_permitted: false }) {
+        lifecycle.received(accepted(5, false), now);
         now += ms(100);
     }
     assert_eq!(now, ms(300_000));
@@ -209,17 +212,17 @@ fn a_controller_that_never_permits_the_stop_can_t_prevent_it() {
 
 #[test]
 fn a_failed_or_cordoned_directory_is_reported_at_once() {
-    let mut life = unfenced();
+    let mut lifecycle = unfenced();
     let directory = Uuid([4; 16]);
-    life.directory_failed(directory);
-    life.directory_failed(directory);
-    assert_eq!(heartbeat(life.next(ms(1))).offline_log_dirs, [directory]);
-    life.received(accepted(5, false), ms(1));
-    assert_eq!(life.next(ms(1)), Action::Wait(ms(2_001)));
-    life.directories_cordoned(vec![directory]);
-    assert_eq!(heartbeat(life.next(ms(2))).cordoned_log_dirs, Some(vec![directory]));
-    life.received(accepted(5, false), ms(2));
-    assert_eq!(life.next(ms(2)), Action::Wait(ms(2_002)));
+    lifecycle.directory_failed(directory);
+    lifecycle.directory_failed(directory);
+    assert_eq!(heartbeat(lifecycle.next(ms(1))).offline_log_dirs, [directory]);
+    lifecycle.received(accepted(5, false), ms(1));
+    assert_eq!(lifecycle.next(ms(1)), Action::Wait(ms(2_001)));
+    lifecycle.directories_cordoned(vec![directory]);
+    assert_eq!(heartbeat(lifecycle.next(ms(2))).cordoned_log_dirs, Some(vec![directory]));
+    lifecycle.received(accepted(5, false), ms(2));
+    assert_eq!(lifecycle.next(ms(2)), Action::Wait(ms(2_002)));
 }
 
 fn answers() -> impl Strategy<Value = Vec<(LifeAnswer, u64)>> {
@@ -238,32 +241,32 @@ fn answers() -> impl Strategy<Value = Vec<(LifeAnswer, u64)>> {
 proptest! {
     #[test]
     fn a_broker_never_asks_to_serve_without_its_registration_whatever_the_answers(answers in answers(), applied in 4..7_i64) {
-        let (mut life, mut now) = (life(), ms(0));
-        life.logs_opened();
-        life.applied(&registered(applied));
+        let (mut lifecycle, mut now) = (lifecycle(), ms(0));
+        lifecycle.logs_opened();
+        lifecycle.applied(&registered(applied));
         for (answer, pause) in answers {
-            if let Action::Heartbeat(heartbeat) = life.next(now) {
-                prop_assert_eq!(Some(heartbeat.epoch), life.epoch());
+            if let Action::Heartbeat(heartbeat) = lifecycle.next(now) {
+                prop_assert_eq!(Some(heartbeat.epoch), lifecycle.epoch());
                 prop_assert_eq!(heartbeat.want_fence, heartbeat.epoch != applied);
             }
-            life.received(answer, now);
+            lifecycle.received(answer, now);
             now += ms(pause);
         }
         // Whatever came before: a controller that accepts everything makes the broker serve.
         for _ in 0..50 {
-            match life.next(now) {
-                Action::Register(_) => life.received(LifeAnswer::Registration { error_code: NONE, epoch: applied }, now),
-                Action::Heartbeat(sent) => life.received(accepted(sent.epoch, sent.want_fence), now),
+            match lifecycle.next(now) {
+                Action::Register(_) => lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: applied }, now),
+                Action::Heartbeat(sent) => lifecycle.received(accepted(sent.epoch, sent.want_fence), now),
                 Action::Wait(until) => now = until,
                 Action::End(end) => {
                     prop_assert!(matches!(end, End::Refused(_)), "{end:?}");
                     return Ok(());
                 }
             }
-            if life.epoch().is_some_and(|epoch| epoch != applied) {
-                life.applied(&registered(life.epoch().unwrap()));
+            if lifecycle.epoch().is_some_and(|epoch| epoch != applied) {
+                lifecycle.applied(&registered(lifecycle.epoch().unwrap()));
             }
         }
-        prop_assert!(life.fenced_from() > now);
+        prop_assert!(lifecycle.fenced_from() > now);
     }
 }

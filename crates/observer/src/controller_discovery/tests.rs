@@ -9,7 +9,7 @@ fn leader(id: i32, epoch: i32, port: Option<u16>) -> Leader {
 
 #[test]
 fn a_search_follows_the_controller_that_a_response_names() {
-    let mut lookup = Lookup::new(vec![address(1), address(2)]);
+    let mut lookup = ControllerDiscovery::new(vec![address(1), address(2)]);
     assert_eq!(lookup.address(), &address(1));
     assert_eq!(lookup.answered(FENCED_LEADER_EPOCH, &leader(3, 7, Some(3)), LATER), Ok(false));
     assert_eq!((lookup.address(), lookup.epoch(), lookup.not_before()), (&address(3), LeaderEpoch(7), LATER));
@@ -20,7 +20,7 @@ fn a_search_follows_the_controller_that_a_response_names() {
 
 #[test]
 fn a_search_goes_on_after_each_failure_and_slows_down() {
-    let mut lookup = Lookup::new(vec![address(1), address(2)]);
+    let mut lookup = ControllerDiscovery::new(vec![address(1), address(2)]);
     let mut pauses = Vec::new();
     for turn in 0..8 {
         assert_eq!(lookup.address(), &address(1 + turn % 2));
@@ -34,7 +34,7 @@ fn a_search_goes_on_after_each_failure_and_slows_down() {
 
 #[test]
 fn the_successor_of_a_lost_controller_is_sought_eagerly_among_the_others() {
-    let mut lookup = Lookup::new(vec![address(1), address(2), address(3)]);
+    let mut lookup = ControllerDiscovery::new(vec![address(1), address(2), address(3)]);
     assert_eq!(lookup.answered(NONE, &leader(1, 0, None), LATER), Ok(true));
     for _ in 0..EAGER_REQUESTS {
         lookup.search(LATER);
@@ -47,7 +47,7 @@ fn the_successor_of_a_lost_controller_is_sought_eagerly_among_the_others() {
 
 #[test]
 fn a_controller_that_names_itself_without_being_active_is_left() {
-    let mut lookup = Lookup::new(vec![address(1), address(2)]);
+    let mut lookup = ControllerDiscovery::new(vec![address(1), address(2)]);
     lookup.answered(FENCED_LEADER_EPOCH, &leader(1, 2, Some(1)), LATER).unwrap();
     assert_eq!(lookup.address(), &address(1));
     assert_eq!(lookup.answered(NOT_LEADER_OR_FOLLOWER, &leader(1, 2, Some(1)), LATER), Ok(false));
@@ -58,7 +58,7 @@ fn a_controller_that_names_itself_without_being_active_is_left() {
 
 #[test]
 fn controllers_of_an_old_epoch_don_t_count() {
-    let mut lookup = Lookup::new(vec![address(1)]);
+    let mut lookup = ControllerDiscovery::new(vec![address(1)]);
     lookup.answered(FENCED_LEADER_EPOCH, &leader(2, 9, Some(2)), LATER).unwrap();
     let behind = Setback::Behind { known: LeaderEpoch(9), got: LeaderEpoch(8) };
     assert_eq!(lookup.answered(NONE, &leader(1, 8, None), LATER), Err(behind.clone()));

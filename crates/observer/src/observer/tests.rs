@@ -7,7 +7,7 @@ use record::LeaderEpoch;
 use super::*;
 use crate::Leader;
 use crate::error_codes::INCONSISTENT_CLUSTER_ID;
-use crate::testing::{CLUSTER, Quorum};
+use crate::testing::{CLUSTER, FakeQuorum};
 
 /// The metadata log of an Apache Kafka 4.3.1 node. It has a transaction, a deleted topic, a quota, and at offsets 68 and 109 a
 /// SCRAM user that is added and removed.
@@ -31,8 +31,8 @@ fn names(image: &Image) -> Vec<String> {
 
 #[test]
 fn a_log_of_apache_kafka_is_followed() {
-    let quorum = Quorum::with_log(LOG);
-    let image = quorum.follow(&mut Quorum::observer()).unwrap().unwrap();
+    let quorum = FakeQuorum::with_log(LOG);
+    let image = quorum.follow(&mut FakeQuorum::observer()).unwrap().unwrap();
     assert_eq!((image.end(), image.cluster_id()), (quorum.end(), CLUSTER));
     assert_eq!(names(&image), ["orders"]);
     assert_eq!(image.topic("orders").unwrap().partitions().count(), 2);
@@ -42,12 +42,12 @@ fn a_log_of_apache_kafka_is_followed() {
 
 #[test]
 fn a_checkpoint_in_parts_of_any_size_gives_the_same_image_as_the_log() {
-    let mut quorum = Quorum::with_log(LOG);
-    let expected = quorum.follow(&mut Quorum::observer()).unwrap().unwrap();
+    let mut quorum = FakeQuorum::with_log(LOG);
+    let expected = quorum.follow(&mut FakeQuorum::observer()).unwrap().unwrap();
     quorum.checkpoint = Some((end(62, 1), CHECKPOINT.to_vec()));
     for max_bytes in [1, 7, 61, 500, CHECKPOINT.len(), usize::MAX] {
         quorum.max_bytes = max_bytes;
-        let image = quorum.follow(&mut Quorum::observer()).unwrap().unwrap();
+        let image = quorum.follow(&mut FakeQuorum::observer()).unwrap().unwrap();
         // Kafka lists the features of a broker in another order in each.
         assert_eq!((image.end(), image.topics()), (expected.end(), expected.topics()), "parts of {max_bytes} bytes");
         assert_eq!((image.quotas(), image.scram()), (expected.quotas(), expected.scram()));
@@ -57,19 +57,19 @@ fn a_checkpoint_in_parts_of_any_size_gives_the_same_image_as_the_log() {
 
 #[test]
 fn quotas_come_with_the_log() {
-    let image = Quorum::with_log(LOG).follow(&mut Quorum::observer()).unwrap().unwrap();
+    let image = FakeQuorum::with_log(LOG).follow(&mut FakeQuorum::observer()).unwrap().unwrap();
     assert!(image.quotas().of_client("producer_byte_rate", "alice", "app").is_some());
 }
 
 #[test]
 fn scram_users_come_with_the_log_and_with_checkpoints() {
-    let names = |quorum: &Quorum| {
-        let mut observer = Quorum::observer();
+    let names = |quorum: &FakeQuorum| {
+        let mut observer = FakeQuorum::observer();
         let mut answers = (0..100).map(|_| quorum.exchange(&mut observer, Duration::ZERO).unwrap());
         let image = answers.find_map(|progress| progress.image).unwrap();
         image.scram().names().map(ToString::to_string).collect::<Vec<_>>()
     };
-    let mut quorum = Quorum::with_log(LOG);
+    let mut quorum = FakeQuorum::with_log(LOG);
     quorum.high_watermark = Offset(69);
     assert_eq!(names(&quorum), ["alice"]);
     quorum.checkpoint = Some((end(103, 1), WITH_USER.to_vec()));
@@ -81,11 +81,11 @@ fn scram_users_come_with_the_log_and_with_checkpoints() {
 
 #[test]
 fn records_above_the_high_watermark_wait() {
-    let mut quorum = Quorum::new();
+    let mut quorum = FakeQuorum::new();
     quorum.append(vec![topic(1)]);
     quorum.commit();
     quorum.append(vec![topic(2)]);
-    let mut observer = Quorum::observer();
+    let mut observer = FakeQuorum::observer();
     assert_eq!(names(&quorum.follow(&mut observer).unwrap().unwrap()), ["t1"]);
     assert_eq!(observer.next_request().wanted, Wanted::Log { end: end(2, 1), high_watermark: Offset(1) });
     quorum.commit();
@@ -94,11 +94,11 @@ fn records_above_the_high_watermark_wait() {
 
 #[test]
 fn a_transaction_appears_at_its_end() {
-    let mut quorum = Quorum::new();
+    let mut quorum = FakeQuorum::new();
     quorum.append(vec![topic(1), BeginTransactionRecord { name: None }.into(), topic(2)]);
     quorum.append(vec![topic(3)]);
     quorum.commit();
-    let mut observer = Quorum::observer();
+    let mut observer = FakeQuorum::observer();
     assert_eq!(quorum.follow(&mut observer).unwrap(), None);
     quorum.append(vec![EndTransactionRecord {}.into()]);
     quorum.commit();
@@ -107,11 +107,11 @@ fn a_transaction_appears_at_its_end() {
 
 #[test]
 fn a_controller_without_committed_records_ends_the_node() {
-    let mut quorum = Quorum::new();
+    let mut quorum = FakeQuorum::new();
     quorum.append(vec![topic(1)]);
     quorum.append(vec![topic(2)]);
     quorum.commit();
-    let mut observer = Quorum::observer();
+    let mut observer = FakeQuorum::observer();
     quorum.follow(&mut observer).unwrap();
     quorum.log.pop();
     quorum.epoch = LeaderEpoch(2);
@@ -125,18 +125,18 @@ fn a_controller_without_committed_records_ends_the_node() {
 fn an_unknown_record_ends_the_node() {
     let mut batch = record::BatchBuilder::new(record::Compression::None);
     batch.append(record::Timestamp(0), None, Some(&[1, 99, 0, 0]), &[]);
-    let quorum = Quorum::with_log(&batch.build());
-    let mut quorum = Quorum { epoch: LeaderEpoch(1), ..quorum };
+    let quorum = FakeQuorum::with_log(&batch.build());
+    let mut quorum = FakeQuorum { epoch: LeaderEpoch(1), ..quorum };
     let stamped = record::stamp(record::Batch::parse(&quorum.log[0].1).unwrap().header(), Offset(0), LeaderEpoch(1));
     quorum.log[0].1[..record::STAMP_LEN].copy_from_slice(&stamped);
     quorum.log[0].0 = end(1, 1);
-    let error = quorum.follow(&mut Quorum::observer()).unwrap_err();
+    let error = quorum.follow(&mut FakeQuorum::observer()).unwrap_err();
     assert!(error.to_string().ends_with("upgrade this node first"), "{error}");
 }
 
 #[test]
 fn another_cluster_s_controller_is_left() {
-    let mut observer = Quorum::observer();
+    let mut observer = FakeQuorum::observer();
     let answer = Answer::Fetch(FetchAnswer {
         error_code: INCONSISTENT_CLUSTER_ID,
         leader: Leader { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
@@ -198,7 +198,7 @@ impl Decisions {
         Some(Image::restore(CLUSTER, *last, &records).unwrap())
     }
 
-    fn happen(&mut self, event: &Event, quorum: &mut Quorum) {
+    fn happen(&mut self, event: &Event, quorum: &mut FakeQuorum) {
         match *event {
             Event::Append { records, in_transaction } => {
                 let new = (0..=records).map(|_| self.new_topic()).collect::<Vec<Record>>();
@@ -226,7 +226,7 @@ impl Decisions {
     }
 
     /// Makes a controller active that has only the committed batches, and aborts the transaction that these leave open.
-    fn elect(&mut self, leader: u16, quorum: &mut Quorum) {
+    fn elect(&mut self, leader: u16, quorum: &mut FakeQuorum) {
         let committed = quorum.high_watermark;
         quorum.log.retain(|(end, _)| end.offset <= committed);
         self.taken.retain(|(end, _)| end.offset <= committed);
@@ -247,7 +247,7 @@ impl Decisions {
 proptest! {
     #[test]
     fn images_grow_and_are_those_of_the_quorum_whatever_happens(events in events()) {
-        let (mut quorum, mut observer, mut decisions) = (Quorum::new(), Quorum::observer(), Decisions::default());
+        let (mut quorum, mut observer, mut decisions) = (FakeQuorum::new(), FakeQuorum::observer(), Decisions::default());
         let mut seen = Offset(0);
         for (step, event) in events.iter().enumerate() {
             let now = Duration::from_millis(100 * step as u64);

@@ -13,8 +13,8 @@ fn end(offset: i64, epoch: i32) -> LogEnd {
 }
 
 /// Returns a tail with the batches `[0, 2)` of epoch 1, `[2, 5)` of epoch 2 and `[5, 6)` of epoch 4.
-fn tail() -> Tail {
-    let mut tail = Tail::new(LogEnd::START);
+fn tail() -> UncommittedBatches {
+    let mut tail = UncommittedBatches::new(LogEnd::START);
     tail.append(&[batch(0, 1, 2), batch(2, 2, 3), batch(5, 4, 1)].concat(), LeaderEpoch(4)).unwrap();
     tail
 }
@@ -75,7 +75,7 @@ fn applied_records_are_never_truncated() {
 
 #[test]
 fn a_controller_that_commits_nothing_can_t_fill_the_memory() {
-    let mut tail = Tail::new(LogEnd::START);
+    let mut tail = UncommittedBatches::new(LogEnd::START);
     let records = 200_000;
     let mut stored = 0;
     while tail.append(&batch(stored * records, 1, records as usize), LeaderEpoch(1)).is_ok() {

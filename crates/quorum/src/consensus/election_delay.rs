@@ -9,16 +9,16 @@ const WAIT_TICKS: u32 = 100;
 
 /// The latest entry that another node has applied.
 #[derive(Debug, Default)]
-pub(crate) struct AwaitedEntry {
+pub(crate) struct ElectionDelay {
     index: u64,
     ticks_left: u32,
 }
 
-impl AwaitedEntry {
+impl ElectionDelay {
     /// Takes note that another node has applied the entry at `index`. Only a later entry begins the wait again.
     pub(crate) fn note(&mut self, index: u64) {
         if index > self.index {
-            *self = AwaitedEntry { index, ticks_left: WAIT_TICKS };
+            *self = ElectionDelay { index, ticks_left: WAIT_TICKS };
         }
     }
 

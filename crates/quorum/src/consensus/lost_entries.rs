@@ -7,11 +7,11 @@
 use raft::RawNode;
 use raft::eraftpb::{Message, MessageType};
 
-use crate::storage::raft_log::Store;
+use crate::storage::raft_log::RaftLogStore;
 
 /// Passes a message to the engine, and handles the two that show lost entries. `is_reported` becomes `true` with the warning about a loss,
 /// which is logged once.
-pub(crate) fn step(engine: &mut RawNode<Store>, message: Message, is_reported: &mut bool) -> raft::Result<()> {
+pub(crate) fn step(engine: &mut RawNode<RaftLogStore>, message: Message, is_reported: &mut bool) -> raft::Result<()> {
     let last_index = engine.raft.raft_log.last_index();
     match message.msg_type {
         // A leader's heartbeat commits only entries that this follower has acknowledged, so they are lost.
@@ -35,7 +35,7 @@ pub(crate) fn step(engine: &mut RawNode<Store>, message: Message, is_reported: &
 }
 
 /// Answers a heartbeat that commits more entries than this follower has with a rejection, which names the end of its log.
-fn ask_again(engine: &mut RawNode<Store>, heartbeat: Message) -> raft::Result<()> {
+fn ask_again(engine: &mut RawNode<RaftLogStore>, heartbeat: Message) -> raft::Result<()> {
     let (leader, index) = (heartbeat.from, heartbeat.commit);
     // The entries that are left may be those of an earlier leader, so nothing more counts as committed.
     engine.step(Message { commit: 0, ..heartbeat })?;
@@ -57,7 +57,7 @@ fn ask_again(engine: &mut RawNode<Store>, heartbeat: Message) -> raft::Result<()
 
 /// Makes the leader search again for the end of a follower's log, if `rejection` names an earlier one than the follower has acknowledged.
 /// A rejection that has arrived late costs one more exchange.
-fn forget_progress(engine: &mut RawNode<Store>, rejection: &Message) {
+fn forget_progress(engine: &mut RawNode<RaftLogStore>, rejection: &Message) {
     let is_current = rejection.term == engine.raft.term && rejection.index <= engine.raft.raft_log.last_index();
     if let Some(progress) = engine.raft.mut_prs().get_mut(rejection.from)
         && is_current

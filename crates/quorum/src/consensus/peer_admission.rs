@@ -42,12 +42,12 @@ impl Quorum {
             self.awaited.note(theirs.standing.applied);
         }
         match self.address_of(MemberId::from(&theirs.own)) {
-            Some(known) if is_same_place(known, &theirs.own) => self.presence.notice(MemberId::from(&theirs.own)),
+            Some(known) if is_same_place(known, &theirs.own) => self.contacts.notice(MemberId::from(&theirs.own)),
             // Only a starting process may claim a new address. One that was in the quorum before has been displaced.
             Some(_) if !theirs.standing.is_settled => self.consider(&theirs.own, theirs.has_vacated),
             _ => {}
         }
-        if !self.presence.has_leader() {
+        if !self.contacts.has_leader() {
             // Nodes that have all moved may reach each other only through a third one.
             theirs.standing.moved.iter().for_each(|member| self.consider(member, true));
         }
@@ -55,18 +55,18 @@ impl Quorum {
 
     /// Asks all members for a sign of life now. Only the leader can do this. [`Quorum::ready`] must follow.
     pub fn call_roll(&mut self) {
-        self.presence.call_roll();
+        self.contacts.call_roll();
         self.send_heartbeats();
     }
 
     /// Returns whether `member` is this node, or has sent a message since [`Quorum::call_roll`].
     pub fn has_answered(&self, member: MemberId) -> bool {
-        member == MemberId::from(&*self.member) || self.presence.has_answered(member)
+        member == MemberId::from(&*self.member) || self.contacts.has_answered(member)
     }
 
     /// Returns whether every running member has had the time to answer [`Quorum::call_roll`].
     pub fn is_roll_call_over(&self) -> bool {
-        self.presence.is_roll_call_over()
+        self.contacts.is_roll_call_over()
     }
 
     /// Checks that the sender of a message may take part in the quorum, and notes its sign of life.
@@ -86,18 +86,18 @@ impl Quorum {
             if !is_same_place(known, message.from()) {
                 let is_listed = self.listed(sender).is_some_and(|listed| is_same_place(listed, message.from()));
                 // The member may return to its committed address, if the process at the newer one is silent.
-                let is_back = is_listed && self.presence.is_silent(sender);
+                let is_back = is_listed && self.contacts.is_silent(sender);
                 if !leads && !is_back {
                     return Err(StepError::OtherAddress(sender));
                 }
                 self.relocate(message.from());
             }
-            self.presence.hear(sender);
+            self.contacts.hear(sender);
         }
         if leads {
-            self.presence.note_leader();
+            self.contacts.note_leader();
             // Followers don't write to each other, so their silence means nothing while there is a leader.
-            self.presence.begin_to_listen();
+            self.contacts.begin_to_listen();
             self.is_addressed |= is_same_place(message.to(), &self.member);
         }
         Ok(())
@@ -108,10 +108,10 @@ impl Quorum {
         let leads = self.engine.raft.state == StateRole::Leader;
         // Other members write to a leader than to a follower, so silence counts from the change of the role.
         if leads != std::mem::replace(&mut self.has_led, leads) {
-            self.presence.begin_to_listen();
+            self.contacts.begin_to_listen();
         }
         if leads {
-            self.presence.note_leader();
+            self.contacts.note_leader();
         }
         let is_listed = |listed: &Arc<Voter>| is_same_place(listed, &self.member);
         // Both are needed: the committed list has this address, and the present leader uses it.
@@ -132,7 +132,7 @@ impl Quorum {
     /// Returns `member` with the endpoints at which this node reaches it; `None` if it is no member.
     pub(crate) fn address_of(&self, member: MemberId) -> Option<&Arc<Voter>> {
         // An uncommitted address goes first: a member that nobody reaches can't help to commit its own move.
-        self.presence.relocated(member).or_else(|| self.listed(member))
+        self.contacts.relocated(member).or_else(|| self.listed(member))
     }
 
     /// Returns whether this member is the only voter, by its own list.
@@ -159,7 +159,7 @@ impl Quorum {
     fn adopt(&mut self, member: &Voter) {
         let id = MemberId::from(member);
         let has_moved = self.listed(id).is_some_and(|listed| !is_same_place(listed, member));
-        if has_moved && self.presence.relocated(id).is_none() && id != MemberId::from(&*self.member) {
+        if has_moved && self.contacts.relocated(id).is_none() && id != MemberId::from(&*self.member) {
             self.relocate(member);
         }
     }
@@ -171,16 +171,16 @@ impl Quorum {
         if id == MemberId::from(&*self.member) || self.address_of(id).is_none_or(|known| is_same_place(known, member)) {
             return;
         }
-        self.presence.note_claim(id);
+        self.contacts.note_claim(id);
         let voters = || self.applied().voters().map(|voter| MemberId::from(&**voter));
         // Silence alone proves nothing to a node without a leader: the original may be in a majority beyond a cut of
         // the network.
-        let are_all_here = voters().all(|voter| voter.node == self.member.node || self.presence.has_shown_up(voter));
+        let are_all_here = voters().all(|voter| voter.node == self.member.node || self.contacts.has_shown_up(voter));
         let may_decide = match self.engine.raft.state {
             StateRole::Leader => true,
             _ => voters().any(|voter| voter == id) && (has_vacated || are_all_here),
         };
-        if may_decide && self.presence.is_silent(id) || planted::is(Bug::CopiesAreTaken) {
+        if may_decide && self.contacts.is_silent(id) || planted::is(Bug::CopiesAreTaken) {
             self.relocate(member);
             self.send_heartbeats();
         }
@@ -200,8 +200,8 @@ impl Quorum {
             );
         }
         match self.listed(id).is_some_and(|listed| is_same_place(listed, member)) {
-            true => self.presence.forget_address(id),
-            false => self.presence.relocate(Arc::new(member.clone())),
+            true => self.contacts.forget_address(id),
+            false => self.contacts.relocate(Arc::new(member.clone())),
         }
     }
 }

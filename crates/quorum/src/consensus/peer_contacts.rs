@@ -16,7 +16,7 @@ pub(crate) const SILENCE_TICKS: u64 = 20;
 
 /// The signs of life of the other members.
 #[derive(Debug, Default)]
-pub(crate) struct Presence {
+pub(crate) struct PeerContacts {
     /// The number of ticks since the start.
     now: u64,
     /// The tick since which this node would have heard the others. A follower hears only its leader.
@@ -35,7 +35,7 @@ pub(crate) struct Presence {
     answered: BTreeSet<MemberId>,
 }
 
-impl Presence {
+impl PeerContacts {
     pub(crate) fn tick(&mut self) {
         self.now += 1;
     }

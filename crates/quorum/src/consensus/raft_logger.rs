@@ -4,12 +4,12 @@ use slog::{Drain, Logger, Never, OwnedKVList, Record, o};
 
 /// Returns the logger for the Raft engine, which writes to the broker's log with level debug.
 pub(crate) fn logger() -> Logger {
-    Logger::root(ToTracing, o!())
+    Logger::root(TracingDrain, o!())
 }
 
-struct ToTracing;
+struct TracingDrain;
 
-impl Drain for ToTracing {
+impl Drain for TracingDrain {
     type Ok = ();
     type Err = Never;
 

@@ -12,19 +12,19 @@ use raft::eraftpb::{self, Entry, EntryType, HardState, MessageType};
 use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
-use super::election_delay::AwaitedEntry;
+use super::election_delay::ElectionDelay;
 use super::lost_entries;
-use super::peer_contacts::Presence;
+use super::peer_contacts::PeerContacts;
 use crate::error::{ChangeError, ProposeError, QuorumError, StepError, is_full};
 use crate::membership::change;
 use crate::membership::change::Change;
 use crate::membership::member::MemberId;
 use crate::membership::quorum_status::{Replica, Standing, Status};
 use crate::message::Message;
-use crate::storage::journal::{Journal, Update};
-use crate::storage::raft_log::Store;
+use crate::storage::journal::{Journal, JournalUpdate};
+use crate::storage::raft_log::RaftLogStore;
 use crate::storage::state_file;
-use crate::storage::state_file::{Applied, Position, epoch};
+use crate::storage::state_file::{AppliedState, RaftLogPosition, epoch};
 
 /// One member of the quorum for the metadata log. The crate's documentation describes how to drive it.
 pub struct Quorum {
@@ -32,12 +32,12 @@ pub struct Quorum {
     pub(crate) state_path: PathBuf,
     /// Identity of the node in the quorum, with the endpoints at which others reach the node since its start.
     pub(crate) member: Arc<Voter>,
-    pub(crate) engine: RawNode<Store>,
+    pub(crate) engine: RawNode<RaftLogStore>,
     pub(crate) journal: Journal,
     /// The length in bytes above which the journal should be shortened.
     pub(crate) compact_after_bytes: u64,
     /// The place in the Raft log of the batch that was proposed last.
-    pub(crate) in_flight: Option<Position>,
+    pub(crate) in_flight: Option<RaftLogPosition>,
     /// The senders of the messages since the last turn, by their numbers in the engine. A new member responds to the leader
     /// before it has learned the members from the log.
     pub(crate) senders: BTreeMap<u64, Arc<Voter>>,
@@ -48,10 +48,10 @@ pub struct Quorum {
     pub(crate) failed: bool,
     /// The node ids of the voters that the operator has named.
     pub(crate) named_voters: Vec<BrokerId>,
-    pub(crate) presence: Presence,
+    pub(crate) contacts: PeerContacts,
     /// The index of a change of the voters that other members have committed; 0 if none is known.
     pub(crate) committed_elsewhere: u64,
-    pub(crate) awaited: AwaitedEntry,
+    pub(crate) awaited: ElectionDelay,
     /// `true` if this member was the leader after the last turn.
     pub(crate) has_led: bool,
     /// `true` once a leader has sent a message to the present address of this process.
@@ -115,10 +115,10 @@ impl Quorum {
             stored: self.engine.raft.raft_log.last_index(),
             voters_since: applied.voters_since,
             is_active,
-            has_leader: self.presence.has_leader(),
+            has_leader: self.contacts.has_leader(),
             is_settled: self.is_settled,
-            moved: self.presence.moved().map(|member| Voter::clone(member)).collect(),
-            silent: others.filter(|member| is_active && self.presence.is_silent(*member)).collect(),
+            moved: self.contacts.moved().map(|member| Voter::clone(member)).collect(),
+            silent: others.filter(|member| is_active && self.contacts.is_silent(*member)).collect(),
         }
     }
 
@@ -231,7 +231,7 @@ impl Quorum {
         })?;
         let index = self.engine.raft.raft_log.last_index() + 1;
         self.engine.propose(Vec::new(), bytes).map_err(ProposeError::Engine)?;
-        self.in_flight = Some(Position { index, term });
+        self.in_flight = Some(RaftLogPosition { index, term });
         Ok(batch.end())
     }
 
@@ -283,7 +283,7 @@ impl Quorum {
     /// Advances the clock of the Raft engine by one tick. The caller does this every 100 ms; the election timeout is 10 to 20
     /// ticks.
     pub fn tick(&mut self) {
-        self.presence.tick();
+        self.contacts.tick();
         self.awaited.tick();
         self.engine.tick();
     }
@@ -315,7 +315,7 @@ impl Quorum {
         let last_index = self.engine.raft.raft_log.last_index();
         match message.msg_type {
             // Decoded on trial: an error during the installation would stop this member.
-            MessageType::MsgSnapshot => drop(Applied::from_snapshot(message.get_snapshot())?),
+            MessageType::MsgSnapshot => drop(AppliedState::from_snapshot(message.get_snapshot())?),
             MessageType::MsgAppend => {
                 let follows = |(index, entry): (u64, &Entry)| message.index.checked_add(index) == Some(entry.index);
                 if !(1..).zip(&message.entries).all(follows) {
@@ -420,7 +420,7 @@ impl Quorum {
         if ready.must_sync() {
             // With the commit index, a restarted node has the users that it needs to let its leader in.
             let hard_state = Some(self.engine.raft.hard_state());
-            self.journal.append(&Update { hard_state, entries: entries.clone() })?;
+            self.journal.append(&JournalUpdate { hard_state, entries: entries.clone() })?;
         }
         // The engine takes everything in the store for durable, so the journal comes first.
         let store = self.engine.mut_store();
@@ -437,11 +437,11 @@ impl Quorum {
         hard_state: Option<HardState>,
         entries: &[Entry],
     ) -> Result<(), QuorumError> {
-        let applied = Applied::from_snapshot(snapshot)?;
+        let applied = AppliedState::from_snapshot(snapshot)?;
         // The state file comes first: a new journal beside the old state would lack the entries in between.
         state_file::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
         // The snapshot brings a newer list of members than the one that these addresses corrected.
-        self.presence.forget_addresses();
+        self.contacts.forget_addresses();
         let store = self.engine.mut_store();
         store.install(applied);
         store.append(entries);
@@ -489,7 +489,7 @@ impl Quorum {
     fn restart_journal(&mut self) -> Result<(), QuorumError> {
         let store = self.engine.store();
         // The vote and the unapplied entries stay: other members may count on both.
-        let first = Update { hard_state: Some(store.hard_state.clone()), entries: store.unapplied().to_vec() };
+        let first = JournalUpdate { hard_state: Some(store.hard_state.clone()), entries: store.unapplied().to_vec() };
         self.journal.restart(&first)
     }
 
@@ -502,7 +502,7 @@ impl Quorum {
                 None
             }
         };
-        self.applied_mut().position = Position { index: entry.index, term: entry.term };
+        self.applied_mut().position = RaftLogPosition { index: entry.index, term: entry.term };
         Ok(committed)
     }
 
@@ -521,12 +521,12 @@ impl Quorum {
     }
 
     fn apply_change(&mut self, entry: &Entry) -> Result<(), QuorumError> {
-        let change = change::Committed::decode(entry)?;
+        let change = change::CommittedChange::decode(entry)?;
         // The commit index must survive a restart of all members. They would otherwise vote as the old members, which may be gone.
         // A start applies old changes again, and must not take the durable index back.
         if self.journal.commit() < entry.index {
             let hard_state = HardState { commit: entry.index, ..self.engine.store().hard_state.clone() };
-            self.journal.append(&Update { hard_state: Some(hard_state), entries: Vec::new() })?;
+            self.journal.append(&JournalUpdate { hard_state: Some(hard_state), entries: Vec::new() })?;
         }
         // The engine panics if it leads without being a voter. An earlier leader may have proposed the removal.
         let own = self.engine.raft.id;
@@ -537,10 +537,10 @@ impl Quorum {
         }
         let conf_state = self.engine.apply_conf_change(&change.engine)?;
         // The committed address counts from now on.
-        change.member.iter().for_each(|member| self.presence.forget_address(member.into()));
+        change.member.iter().for_each(|member| self.contacts.forget_address(member.into()));
         let applied = &mut self.engine.mut_store().applied;
         applied.change_members(entry.index, conf_state, change.member);
-        self.presence.retain(|member| applied.members.find(member).is_some());
+        self.contacts.retain(|member| applied.members.find(member).is_some());
         Ok(())
     }
 
@@ -561,11 +561,11 @@ impl Quorum {
         }
     }
 
-    pub(crate) fn applied(&self) -> &Applied {
+    pub(crate) fn applied(&self) -> &AppliedState {
         &self.engine.store().applied
     }
 
-    fn applied_mut(&mut self) -> &mut Applied {
+    fn applied_mut(&mut self) -> &mut AppliedState {
         &mut self.engine.mut_store().applied
     }
 }

@@ -64,20 +64,20 @@ pub fn is_same_place(one: &Voter, other: &Voter) -> bool {
 
 /// The members of the quorum with their endpoints. Nodes learn them from the log and from snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Members(BTreeMap<MemberId, Member>);
+pub(crate) struct QuorumMembers(BTreeMap<MemberId, MemberEntry>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Member {
+struct MemberEntry {
     /// The result of [`MemberId::number`], which each message would otherwise compute for each member.
     number: u64,
     voter: Arc<Voter>,
 }
 
-impl Members {
+impl QuorumMembers {
     /// Adds a member, or replaces its endpoints.
     pub(crate) fn put(&mut self, member: Voter) {
         let id = MemberId::from(&member);
-        self.0.insert(id, Member { number: id.number(), voter: Arc::new(member) });
+        self.0.insert(id, MemberEntry { number: id.number(), voter: Arc::new(member) });
     }
 
     /// Returns the member with this number in the Raft engine.
@@ -113,8 +113,8 @@ impl Members {
         w.list(&members, |w, member| put_member(w, member));
     }
 
-    pub(crate) fn decode(r: &mut Reader<'_>) -> Result<Members, DecodeError> {
-        let mut members = Members::default();
+    pub(crate) fn decode(r: &mut Reader<'_>) -> Result<QuorumMembers, DecodeError> {
+        let mut members = QuorumMembers::default();
         r.list(member)?.into_iter().for_each(|member| members.put(member));
         Ok(members)
     }

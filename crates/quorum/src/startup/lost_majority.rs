@@ -10,11 +10,11 @@ use metadata::{Batch, Image, LogEnd, Voter};
 use raft::eraftpb::{Entry, EntryType, HardState};
 use record::{BrokerId, LeaderEpoch, Uuid};
 
-use super::open::{Files, Stored, sole_voter};
+use super::open::{PersistedState, QuorumFiles, sole_voter};
 use crate::error::{OpenError, QuorumError, RecoverError};
 use crate::membership::change;
 use crate::storage::state_file;
-use crate::storage::state_file::{Applied, Position};
+use crate::storage::state_file::{AppliedState, RaftLogPosition};
 
 /// The step by which the term rises, far more than the elections that a member can have missed. Brokers of Apache Kafka
 /// take records with equal offsets and epochs for the same, so the lost quorum must not have used the new term.
@@ -41,8 +41,8 @@ pub struct Recovered {
 /// The member gets the new directory id `directory`, so that it ignores messages of the old quorum if a part of that returns. The
 /// node must be stopped. One write replaces the state, so a crash leaves the old or the new quorum.
 pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, RecoverError> {
-    let files = Files::new(disk, dir);
-    let Stored { identity, mut applied, hard_state, entries } = files.read()?;
+    let files = QuorumFiles::new(disk, dir);
+    let PersistedState { identity, mut applied, hard_state, entries } = files.read()?;
     let before = applied.position.index;
     let mut unconfirmed = 0;
     // Uncommitted entries count too: the lost majority may have committed them.
@@ -65,7 +65,7 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, Re
     let own = applied.members.get(identity.number()).map(|own| Voter::clone(own)).unwrap_or_default();
     // The new directory id makes this another member, so the old quorum's messages aren't for it.
     let member = Voter { node: identity.node, directory, ..own };
-    let position = Position { index: applied.position.index, term: hard_state.term + TERM_STEP };
+    let position = RaftLogPosition { index: applied.position.index, term: hard_state.term + TERM_STEP };
     let image = corrected(&applied.image, state_file::epoch(position.term)).map_err(OpenError::Quorum)?;
     let (end, cluster) = (image.end(), image.cluster_id());
     let applied = sole_voter(&member, position, image, applied.removed);
@@ -86,13 +86,13 @@ fn corrected(image: &Image, epoch: LeaderEpoch) -> Result<Image, QuorumError> {
 ///
 /// The journal is replaced first. A crash in between leaves the old member, without the end of its log.
 pub fn begin_anew(disk: &Disk, dir: &Path, node: BrokerId, directory: Uuid) -> Result<(), OpenError> {
-    let files = Files::new(disk, dir);
+    let files = QuorumFiles::new(disk, dir);
     // Both copies are durable before either file is replaced.
     for path in [&files.journal, &files.state] {
         keep_copy(disk, path).map_err(|source| OpenError::Io { path: path.clone(), source })?;
     }
     let member = Voter { node, directory, ..Voter::default() };
-    Ok(files.write(&member, HardState::default(), &Applied::nothing())?)
+    Ok(files.write(&member, HardState::default(), &AppliedState::nothing())?)
 }
 
 /// Copies a file to the first free name of the form `NAME.1-old`.
@@ -107,10 +107,10 @@ fn keep_copy(disk: &Disk, path: &Path) -> io::Result<()> {
 }
 
 /// Applies an entry of the Raft log, committed or not. Returns whether the entry contains a batch that counts.
-fn apply(applied: &mut Applied, entry: &Entry) -> Result<bool, QuorumError> {
-    applied.position = Position { index: entry.index, term: entry.term };
+fn apply(applied: &mut AppliedState, entry: &Entry) -> Result<bool, QuorumError> {
+    applied.position = RaftLogPosition { index: entry.index, term: entry.term };
     if entry.entry_type != EntryType::EntryNormal {
-        let change = change::Committed::decode(entry)?;
+        let change = change::CommittedChange::decode(entry)?;
         change.member.into_iter().for_each(|member| applied.members.put(member));
         return Ok(false);
     }

@@ -13,22 +13,22 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use crate::consensus::raft_node::Quorum;
 use crate::error::{OpenError, QuorumError};
-use crate::membership::member::{MemberId, Members};
-use crate::storage::deleted_topics::Removed;
+use crate::membership::member::{MemberId, QuorumMembers};
+use crate::storage::deleted_topics::DeletedTopicIds;
 use crate::storage::format1;
-use crate::storage::format1::Guard;
+use crate::storage::format1::DowngradeGuard;
 use crate::storage::journal;
-use crate::storage::journal::{Journal, Update};
-use crate::storage::raft_log::Store;
+use crate::storage::journal::{Journal, JournalUpdate};
+use crate::storage::raft_log::RaftLogStore;
 use crate::storage::state_file;
-use crate::storage::state_file::{Applied, Position, epoch};
+use crate::storage::state_file::{AppliedState, RaftLogPosition, epoch};
 
 const JOURNAL: &str = "journal";
 const STATE: &str = "state";
 
 /// The position in the Raft log of the state with which a cluster's first node starts. Because the log begins after it, a member
 /// that joins with an empty log gets a snapshot, which contains the cluster id.
-const FIRST: Position = Position { index: 1, term: 1 };
+const FIRST: RaftLogPosition = RaftLogPosition { index: 1, term: 1 };
 
 /// The levels of Kafka's feature `kraft.version` that this software supports. Level 1 means that members can be added and removed
 /// (KIP-853).
@@ -75,14 +75,14 @@ impl Quorum {
     /// A sole voter is the leader when this method returns, and has applied every committed batch. The caller must ensure that no
     /// other process opens the directory.
     pub fn open(disk: &Disk, dir: &Path, options: &Options, new_id: impl FnMut() -> Uuid) -> Result<Quorum, OpenError> {
-        let files = Files::new(disk, dir);
+        let files = QuorumFiles::new(disk, dir);
         let (guard, has_state) = (format1::guard(disk, dir)?, files.exists(&files.state)?);
-        let is_guarded = matches!(guard, Guard::InPlace);
+        let is_guarded = matches!(guard, DowngradeGuard::InPlace);
         match guard {
             // Without the guard the old files count, even if an interrupted conversion has left new ones.
-            Guard::Format1(old) => files.convert(*old, options)?,
-            Guard::Missing if !has_state => files.create(options, new_id)?,
-            Guard::InPlace | Guard::Missing => {}
+            DowngradeGuard::Format1(old) => files.convert(*old, options)?,
+            DowngradeGuard::Missing if !has_state => files.create(options, new_id)?,
+            DowngradeGuard::InPlace | DowngradeGuard::Missing => {}
         }
         if !is_guarded {
             // Until now the files of an older version are unchanged and can be converted again.
@@ -125,8 +125,8 @@ impl Quorum {
         let member = member(options, directory);
         // The first election begins the epoch after this one.
         let term = u64::try_from(epoch.0).unwrap_or_default().max(FIRST.term);
-        let applied = sole_voter(&member, Position { term, ..FIRST }, image, Removed::default());
-        Files::new(disk, &unfinished).write(&member, HardState::default(), &applied)?;
+        let applied = sole_voter(&member, RaftLogPosition { term, ..FIRST }, image, DeletedTopicIds::default());
+        QuorumFiles::new(disk, &unfinished).write(&member, HardState::default(), &applied)?;
         // The files are durable before the directory gets its name.
         disk.rename(&unfinished, dir).map_err(io)?;
         dir.parent().map_or(Ok(()), |parent| disk.sync_dir(parent)).map_err(io)
@@ -140,7 +140,7 @@ pub fn has_member(disk: &Disk, dir: &Path) -> std::io::Result<bool> {
 }
 
 /// The files of one member in its directory of cluster metadata.
-pub(crate) struct Files<'a> {
+pub(crate) struct QuorumFiles<'a> {
     disk: &'a Disk,
     dir: &'a Path,
     pub(crate) journal: PathBuf,
@@ -148,19 +148,18 @@ pub(crate) struct Files<'a> {
 }
 
 /// The content of a member's files.
-pub(crate) struct Stored {
+pub(crate) struct PersistedState {
     pub(crate) identity: MemberId,
     /// The state of the member at the beginning of its journal.
-    pub(crate) applied: Applied,
-    /// The term, vote and commit index of the member.
+    pub(crate) applied: AppliedState,
     pub(crate) hard_state: HardState,
     /// The entries of the Raft log after `applied`, committed or not.
     pub(crate) entries: Vec<Entry>,
 }
 
-impl Files<'_> {
-    pub(crate) fn new<'a>(disk: &'a Disk, dir: &'a Path) -> Files<'a> {
-        Files { disk, dir, journal: dir.join(JOURNAL), state: dir.join(STATE) }
+impl QuorumFiles<'_> {
+    pub(crate) fn new<'a>(disk: &'a Disk, dir: &'a Path) -> QuorumFiles<'a> {
+        QuorumFiles { disk, dir, journal: dir.join(JOURNAL), state: dir.join(STATE) }
     }
 
     fn exists(&self, path: &Path) -> Result<bool, OpenError> {
@@ -185,14 +184,14 @@ impl Files<'_> {
         let member = member(options, new_id());
         let applied = match options.start {
             Start::Bootstrap => first_state(&member, new_id()),
-            Start::Join => Applied::nothing(),
+            Start::Join => AppliedState::nothing(),
         };
         Ok(self.write(&member, HardState::default(), &applied)?)
     }
 
     /// Writes the cluster metadata of an older version in the present format. The content of the old files stays as it is. On a full
     /// disk the new files take the space that the old log had reserved.
-    fn convert(&self, old: format1::State, options: &Options) -> Result<(), OpenError> {
+    fn convert(&self, old: format1::Format1State, options: &Options) -> Result<(), OpenError> {
         if old.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: old.node });
@@ -211,15 +210,20 @@ impl Files<'_> {
     }
 
     /// Writes the files of a member whose log has no entries after `applied`.
-    pub(crate) fn write(&self, member: &Voter, hard_state: HardState, applied: &Applied) -> Result<(), QuorumError> {
+    pub(crate) fn write(
+        &self,
+        member: &Voter,
+        hard_state: HardState,
+        applied: &AppliedState,
+    ) -> Result<(), QuorumError> {
         let hard_state = Some(raised(hard_state, applied.position));
         // The journal comes first: a start takes the state file as the sign that both exist.
-        journal::write(self.disk, &self.journal, &Update { hard_state, entries: Vec::new() })?;
+        journal::write(self.disk, &self.journal, &JournalUpdate { hard_state, entries: Vec::new() })?;
         state_file::write(self.disk, &self.state, member.into(), applied)
     }
 
     /// Reads the state and the journal.
-    pub(crate) fn read(&self) -> Result<Stored, OpenError> {
+    pub(crate) fn read(&self) -> Result<PersistedState, OpenError> {
         for path in [&self.state, &self.journal] {
             if !self.exists(path)? {
                 return Err(damaged(path, "it is missing"));
@@ -227,21 +231,21 @@ impl Files<'_> {
         }
         let (identity, applied) = state_file::read(self.disk, &self.state)?;
         let (hard_state, entries) = self.read_journal(applied.position)?;
-        Ok(Stored { identity, applied, hard_state, entries })
+        Ok(PersistedState { identity, applied, hard_state, entries })
     }
 
     fn open(&self, options: &Options) -> Result<Quorum, OpenError> {
-        let Stored { identity, applied, hard_state, entries } = self.read()?;
+        let PersistedState { identity, applied, hard_state, entries } = self.read()?;
         // A node with the votes of another one could vote twice in one term.
         if identity.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: identity.node });
         }
-        let first = Update { hard_state: Some(hard_state.clone()), entries: entries.clone() };
+        let first = JournalUpdate { hard_state: Some(hard_state.clone()), entries: entries.clone() };
         // Before the engine starts: what was read may lie only in the page cache, and must be durable before it is acknowledged.
         let journal = Journal::reopen(self.disk, &self.journal, &first)?;
         let config = engine_config(identity, applied.position);
-        let store = Store::new(applied, hard_state, entries);
+        let store = RaftLogStore::new(applied, hard_state, entries);
         let engine =
             RawNode::new(&config, store, &crate::consensus::raft_logger::logger()).map_err(OpenError::Engine)?;
         Ok(Quorum {
@@ -257,7 +261,7 @@ impl Files<'_> {
             has_lost_entries: false,
             failed: false,
             named_voters: options.named_voters.clone(),
-            presence: Default::default(),
+            contacts: Default::default(),
             committed_elsewhere: 0,
             awaited: Default::default(),
             has_led: false,
@@ -267,8 +271,8 @@ impl Files<'_> {
     }
 
     /// Returns the hard state (term, vote and commit index) from the journal, and the log entries after the state file.
-    pub(crate) fn read_journal(&self, state: Position) -> Result<(HardState, Vec<Entry>), OpenError> {
-        let Update { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
+    pub(crate) fn read_journal(&self, state: RaftLogPosition) -> Result<(HardState, Vec<Entry>), OpenError> {
+        let JournalUpdate { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
         let hard_state = hard_state.ok_or_else(|| damaged(&self.journal, "it has no hard state"))?;
         // A crash between the state file and the new journal leaves entries that the state includes.
         entries.retain(|entry| entry.index > state.index);
@@ -288,7 +292,7 @@ fn has_history(disk: &Disk, path: &Path) -> Result<bool, OpenError> {
     if disk.metadata_len(path).map_err(|source| io_error(path, source))? == 0 {
         return Ok(false);
     }
-    let Update { hard_state, entries } = journal::read(disk, path)?;
+    let JournalUpdate { hard_state, entries } = journal::read(disk, path)?;
     Ok(!entries.is_empty() || hard_state.is_none_or(|state| state.term > FIRST.term))
 }
 
@@ -298,24 +302,29 @@ pub(crate) fn member(options: &Options, directory: Uuid) -> Voter {
 }
 
 /// Returns the state of a new cluster whose only node is `member`.
-fn first_state(member: &Voter, cluster_id: Uuid) -> Applied {
+fn first_state(member: &Voter, cluster_id: Uuid) -> AppliedState {
     let features = founding_records(FOUNDING_FEATURES);
     let end = LogEnd { offset: Offset(features.len() as i64), epoch: epoch(FIRST.term) };
     let image = Image::restore(cluster_id, end, &features).expect("features can always be set");
-    sole_voter(member, FIRST, image, Removed::default())
+    sole_voter(member, FIRST, image, DeletedTopicIds::default())
 }
 
 /// Returns the state of a cluster whose only voter is `member`.
-pub(crate) fn sole_voter(member: &Voter, position: Position, image: Image, removed: Removed) -> Applied {
-    let mut members = Members::default();
+pub(crate) fn sole_voter(
+    member: &Voter,
+    position: RaftLogPosition,
+    image: Image,
+    removed: DeletedTopicIds,
+) -> AppliedState {
+    let mut members = QuorumMembers::default();
     members.put(member.clone());
     let conf_state = (vec![MemberId::from(member).number()], Vec::new()).into();
-    Applied { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
+    AppliedState { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
 }
 
 /// Raises the term and the commit index in `hard_state` to those of the state file, which may have become durable before the hard
 /// state that came with it.
-fn raised(mut hard_state: HardState, state: Position) -> HardState {
+fn raised(mut hard_state: HardState, state: RaftLogPosition) -> HardState {
     if hard_state.term < state.term {
         hard_state.term = state.term;
         // A vote belongs to the term in which it was cast.
@@ -325,7 +334,7 @@ fn raised(mut hard_state: HardState, state: Position) -> HardState {
     hard_state
 }
 
-fn engine_config(member: MemberId, applied: Position) -> raft::Config {
+fn engine_config(member: MemberId, applied: RaftLogPosition) -> raft::Config {
     raft::Config {
         id: member.number(),
         election_tick: 10,

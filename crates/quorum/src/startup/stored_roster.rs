@@ -9,7 +9,7 @@ use raft::eraftpb::{ConfChangeType, ConfChangeV2, ConfState, EntryType};
 use record::Uuid;
 
 use super::open;
-use super::open::{Files, Options};
+use super::open::{Options, QuorumFiles};
 use crate::membership::change;
 use crate::membership::quorum_status::Standing;
 use crate::membership::roster::Roster;
@@ -22,14 +22,14 @@ impl Roster {
     /// Returns `None` if the directory has no readable state in the present format. Opening the quorum creates or
     /// converts the files then, or reports their damage.
     pub fn stored(disk: &Disk, dir: &Path, endpoints: Vec<VoterEndpoint>, first_directory: Uuid) -> Option<Roster> {
-        let files = Files::new(disk, dir);
+        let files = QuorumFiles::new(disk, dir);
         let (identity, mut applied) = state_file::read_members(disk, &files.state).ok()?;
         let (hard_state, entries) = files.read_journal(applied.position).ok()?;
         let stored = applied.position.index + entries.len() as u64;
         // A member makes its commit index durable before it applies a change, so no applied change is missed.
         let committed = entries.iter().filter(|entry| entry.index <= hard_state.commit);
         for entry in committed.filter(|entry| entry.entry_type != EntryType::EntryNormal) {
-            let change = change::Committed::decode(entry).ok()?;
+            let change = change::CommittedChange::decode(entry).ok()?;
             let conf_state = after(&applied.conf_state, &change.engine);
             applied.change_members(entry.index, conf_state, change.member);
         }

@@ -12,13 +12,13 @@ use record::Uuid;
 /// The ids of at most [`REMOVED_MAX`] deleted topics, the oldest first. Nodes learn them from the log and store them in
 /// snapshots.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Removed(VecDeque<Uuid>);
+pub(crate) struct DeletedTopicIds(VecDeque<Uuid>);
 
 /// The maximum number of deleted topics whose ids are kept. It suffices for all topics that are deleted while a log directory is
 /// away for repair; the ids take 1 MiB in a snapshot.
 pub(crate) const REMOVED_MAX: usize = 1 << 16;
 
-impl Removed {
+impl DeletedTopicIds {
     /// Adds the ids of the topics that `records` delete.
     pub(crate) fn note(&mut self, records: &[Record]) {
         for record in records {
@@ -52,11 +52,11 @@ impl Removed {
 
     /// Decodes the ids of deleted topics at the end of a snapshot. Returns an empty list if the snapshot ends before them, as
     /// those of older versions of Ottla do.
-    pub(crate) fn decode(r: &mut Reader<'_>) -> Result<Removed, DecodeError> {
+    pub(crate) fn decode(r: &mut Reader<'_>) -> Result<DeletedTopicIds, DecodeError> {
         if r.rest().is_empty() {
-            return Ok(Removed::default());
+            return Ok(DeletedTopicIds::default());
         }
-        let mut removed = Removed::default();
+        let mut removed = DeletedTopicIds::default();
         r.list(Reader::uuid)?.into_iter().for_each(|id| removed.push(id));
         Ok(removed)
     }
@@ -74,14 +74,18 @@ mod tests {
 
     #[test]
     fn the_oldest_ids_are_forgotten_first_and_the_others_survive_encoding() {
-        let mut removed = Removed::default();
+        let mut removed = DeletedTopicIds::default();
         let records: Vec<Record> = (0..REMOVED_MAX + 2).map(|n| RemoveTopicRecord { topic_id: id(n) }.into()).collect();
         removed.note(&records);
         assert_eq!(removed.ids().count(), REMOVED_MAX);
         assert_eq!(removed.ids().next(), Some(id(2)));
         let mut w = Writer::new();
         removed.encode(&mut w);
-        assert_eq!(Removed::decode(&mut Reader::new(&w.into_bytes())).unwrap(), removed);
-        assert_eq!(Removed::decode(&mut Reader::new(&[])).unwrap(), Removed::default(), "a state without the list");
+        assert_eq!(DeletedTopicIds::decode(&mut Reader::new(&w.into_bytes())).unwrap(), removed);
+        assert_eq!(
+            DeletedTopicIds::decode(&mut Reader::new(&[])).unwrap(),
+            DeletedTopicIds::default(),
+            "a state without the list"
+        );
     }
 }

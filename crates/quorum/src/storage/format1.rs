@@ -18,10 +18,10 @@ use metadata::{Image, LogEnd, format1};
 use raft::eraftpb::{ConfState, EntryType, HardState};
 use record::{BrokerId, Offset, Uuid};
 
-use super::deleted_topics::Removed;
+use super::deleted_topics::DeletedTopicIds;
 use super::journal;
-use super::journal::Update;
-use super::state_file::{Position, epoch};
+use super::journal::JournalUpdate;
+use super::state_file::{RaftLogPosition, epoch};
 use crate::codec;
 use crate::error::{OpenError, QuorumError, SnapshotError};
 use crate::membership::member::MemberId;
@@ -39,41 +39,41 @@ const GUARD_STATE: [u8; 5] = [0, 0, 1, 255, 0];
 const GUARD_TEXT: &str = "\nA newer version of Ottla wrote this directory. Upgrade this node first.\n";
 
 /// The content of the file `snapshot` in a directory with cluster metadata.
-pub(crate) enum Guard {
+pub(crate) enum DowngradeGuard {
     /// The file is the guard, so the directory has the present format.
     InPlace,
     /// The file is missing. The directory is new, or its creation was interrupted.
     Missing,
     /// The file belongs to data format 1, and the directory must be converted.
-    Format1(Box<State>),
+    Format1(Box<Format1State>),
 }
 
 /// The cluster metadata that was read from files of data format 1.
-pub(crate) struct State {
+pub(crate) struct Format1State {
     pub(crate) node: BrokerId,
     pub(crate) directory: Uuid,
     /// The position in the Raft log of the last entry that the state includes.
-    pub(crate) position: Position,
+    pub(crate) position: RaftLogPosition,
     pub(crate) hard_state: HardState,
     pub(crate) image: Image,
-    pub(crate) removed: Removed,
+    pub(crate) removed: DeletedTopicIds,
 }
 
 /// Reads the file `snapshot` in `dir`, and the log if both have data format 1.
-pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<Guard, OpenError> {
+pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<DowngradeGuard, OpenError> {
     let (path, log) = (dir.join(SNAPSHOT), dir.join(LOG));
     let exists = |path: &Path| disk.exists(path).map_err(|source| OpenError::Io { path: path.to_owned(), source });
     if !exists(&path)? {
-        return Ok(Guard::Missing);
+        return Ok(DowngradeGuard::Missing);
     }
     let bytes = disk.read(&path).map_err(|source| OpenError::Io { path: path.clone(), source })?;
     let damaged = |path: &Path, what: &str| OpenError::Damaged { path: path.to_owned(), what: what.to_owned() };
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged(&path, "its checksum is wrong"))?;
-    let snapshot =
-        Snapshot::decode(body).map_err(|error| OpenError::Decode { path: path.clone(), source: error.into() })?;
+    let snapshot = Format1Snapshot::decode(body)
+        .map_err(|error| OpenError::Decode { path: path.clone(), source: error.into() })?;
     // The guard has the magic number and the frame of a real snapshot. Only its content tells them apart.
     if snapshot.state.starts_with(&GUARD_STATE) {
-        return Ok(Guard::InPlace);
+        return Ok(DowngradeGuard::InPlace);
     }
     if !exists(&log)? {
         return Err(damaged(&log, "it is missing"));
@@ -85,51 +85,51 @@ pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<Guard, OpenError> {
         return Err(damaged(&log, "entries are missing after the snapshot"));
     }
     let state = snapshot.with(entries).map_err(|source| OpenError::Decode { path: path.clone(), source })?;
-    Ok(Guard::Format1(Box::new(state)))
+    Ok(DowngradeGuard::Format1(Box::new(state)))
 }
 
 /// The content of the file `snapshot`, whose state is not decoded yet.
-struct Snapshot<'a> {
+struct Format1Snapshot<'a> {
     node: BrokerId,
     directory: Uuid,
-    position: Position,
+    position: RaftLogPosition,
     state: &'a [u8],
 }
 
-impl Snapshot<'_> {
-    fn decode(body: &[u8]) -> Result<Snapshot<'_>, DecodeError> {
+impl Format1Snapshot<'_> {
+    fn decode(body: &[u8]) -> Result<Format1Snapshot<'_>, DecodeError> {
         let mut r = Reader::new(body);
         // The number of the node in the Raft engine, which does not permit 0.
         let node = r.u64()?.checked_sub(1).and_then(|node| i32::try_from(node).ok());
         let node = BrokerId(node.ok_or(DecodeError::IntegerTooLarge)?);
         let directory = r.uuid()?;
-        let position = Position { index: r.u64()?, term: codec::term(&mut r)? };
+        let position = RaftLogPosition { index: r.u64()?, term: codec::term(&mut r)? };
         codec::conf_state(&mut r)?; // Always the node alone.
         let state = r.bytes()?;
         r.finish()?;
-        Ok(Snapshot { node, directory, position, state })
+        Ok(Format1Snapshot { node, directory, position, state })
     }
 
     /// Returns the metadata after all entries of the journal `log`. The node was the only voter, so they are all committed.
-    fn with(self, log: Update) -> Result<State, SnapshotError> {
+    fn with(self, log: JournalUpdate) -> Result<Format1State, SnapshotError> {
         let mut r = Reader::new(self.state);
         r.list(|r| Ok((r.u64()?, r.uuid()?)))?; // The node and its directory.
         let mut image = format1::Image::restore(r.u64()?, &mut r)?;
-        let mut removed = Removed::decode(&mut r)?;
+        let mut removed = DeletedTopicIds::decode(&mut r)?;
         r.finish()?;
         let mut position = self.position;
         for entry in log.entries.iter().filter(|entry| entry.index > self.position.index) {
             let is_batch = entry.entry_type == EntryType::EntryNormal && !entry.data.is_empty();
             let deleted = if is_batch { image.apply(entry.index, &entry.data)? } else { None };
             deleted.into_iter().flatten().for_each(|topic| removed.push(topic));
-            position = Position { index: entry.index, term: entry.term };
+            position = RaftLogPosition { index: entry.index, term: entry.term };
         }
         // The epochs of brokers are indexes of the old log, and must be below the end of the new one.
         let offset = i64::try_from(position.index).map_err(|_| DecodeError::IntegerTooLarge)? + 1;
         let image = image.convert(LogEnd { offset: Offset(offset), epoch: epoch(position.term) })?;
         // The vote names the node by its number in format 1, which no member has any more.
         let hard_state = HardState { vote: raft::INVALID_ID, ..log.hard_state.unwrap_or_default() };
-        Ok(State { node: self.node, directory: self.directory, position, hard_state, image, removed })
+        Ok(Format1State { node: self.node, directory: self.directory, position, hard_state, image, removed })
     }
 }
 

@@ -48,7 +48,7 @@ const ROOM_AHEAD_BYTES: u64 = 1 << 20;
 
 impl Journal {
     /// Replaces the journal file durably by one that contains only the update `first`.
-    pub(crate) fn rewrite(disk: &Disk, path: &Path, first: &Update) -> Result<Journal, QuorumError> {
+    pub(crate) fn rewrite(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<Journal, QuorumError> {
         // The file is replaced as a whole, so a crash leaves the old or the new journal.
         let len = write(disk, path, first)?;
         let file =
@@ -62,7 +62,7 @@ impl Journal {
 
     /// Opens the journal after a start of the node, and writes it anew with the update `first`. Keeps the existing file if the
     /// disk has no space for another one.
-    pub(crate) fn reopen(disk: &Disk, path: &Path, first: &Update) -> Result<Journal, QuorumError> {
+    pub(crate) fn reopen(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<Journal, QuorumError> {
         match Journal::rewrite(disk, path, first) {
             Err(error) if error.is_storage_full() => {
                 tracing::warn!("the disk is full: the journal of the cluster metadata continues in its reserved space");
@@ -116,7 +116,7 @@ impl Journal {
     }
 
     /// Appends an update to the journal and syncs the file. After an error nothing may be appended any more.
-    pub(crate) fn append(&mut self, update: &Update) -> Result<(), QuorumError> {
+    pub(crate) fn append(&mut self, update: &JournalUpdate) -> Result<(), QuorumError> {
         let bytes = frame::encode(self.next_sequence, &update.encode());
         // One sync for each frame: a start can then take an invalid frame before a valid one for damage.
         self.file
@@ -131,7 +131,7 @@ impl Journal {
     }
 
     /// Replaces the open journal file durably by one that contains only the update `first`.
-    pub(crate) fn restart(&mut self, first: &Update) -> Result<(), QuorumError> {
+    pub(crate) fn restart(&mut self, first: &JournalUpdate) -> Result<(), QuorumError> {
         *self = Journal::rewrite(&self.disk, &self.path, first)?;
         Ok(())
     }
@@ -149,12 +149,12 @@ impl Journal {
 
 /// The new vote, term and log entries of the node that one frame of the journal makes durable.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Update {
+pub(crate) struct JournalUpdate {
     pub(crate) hard_state: Option<HardState>,
     pub(crate) entries: Vec<Entry>,
 }
 
-impl Update {
+impl JournalUpdate {
     /// Returns the commit index in the update; 0 if there is none.
     fn commit(&self) -> u64 {
         self.hard_state.as_ref().map_or(0, |state| state.commit)
@@ -167,17 +167,17 @@ impl Update {
         w.into_bytes()
     }
 
-    fn decode(bytes: &[u8]) -> Result<Update, DecodeError> {
+    fn decode(bytes: &[u8]) -> Result<JournalUpdate, DecodeError> {
         let mut r = Reader::new(bytes);
         let hard_state = r.option(codec::hard_state)?;
         let entries = r.list(codec::entry)?;
         r.finish()?;
-        Ok(Update { hard_state, entries })
+        Ok(JournalUpdate { hard_state, entries })
     }
 
     /// Adds a later update to this one. Its hard state and entries replace earlier ones. Returns `false` if entries are missing
     /// in between.
-    fn merge(&mut self, later: Update) -> bool {
+    fn merge(&mut self, later: JournalUpdate) -> bool {
         if later.hard_state.is_some() {
             self.hard_state = later.hard_state;
         }
@@ -204,14 +204,14 @@ impl Update {
 
 /// Replaces the journal file durably by one that contains only the update `first`, and returns its length in bytes. Reserves no disk
 /// space.
-pub(crate) fn write(disk: &Disk, path: &Path, first: &Update) -> Result<u64, QuorumError> {
+pub(crate) fn write(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<u64, QuorumError> {
     let bytes = frame::encode(0, &first.encode());
     disk.write_atomic(path, &bytes).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
     Ok(bytes.len() as u64)
 }
 
 /// Reads the journal file and merges all its updates into one.
-pub(crate) fn read(disk: &Disk, path: &Path) -> Result<Update, OpenError> {
+pub(crate) fn read(disk: &Disk, path: &Path) -> Result<JournalUpdate, OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let payloads = frame::scan(&bytes).map_err(|e| damaged(e.to_string()))?;
@@ -220,9 +220,9 @@ pub(crate) fn read(disk: &Disk, path: &Path) -> Result<Update, OpenError> {
     if cut > 0 {
         tracing::warn!("{} ends with {cut} bytes of an interrupted write; they are ignored", path.display());
     }
-    let mut sum = Update::default();
+    let mut sum = JournalUpdate::default();
     for payload in payloads {
-        let update = Update::decode(payload)
+        let update = JournalUpdate::decode(payload)
             .map_err(|error| OpenError::Decode { path: path.to_owned(), source: error.into() })?;
         if !sum.merge(update) {
             return Err(damaged("entries are missing between two frames".into()));

@@ -4,35 +4,34 @@ use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use record::Offset;
 
-use super::state_file::{Applied, Position};
+use super::state_file::{AppliedState, RaftLogPosition};
 
 /// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are made here.
-pub(crate) struct Store {
+pub(crate) struct RaftLogStore {
     /// The log position of the entry before the first stored one.
-    start: Position,
+    start: RaftLogPosition,
     /// The node's durable log entries since its last snapshot, without gaps.
     entries: Vec<Entry>,
     /// The applied batches that are among the stored entries, in order. A batch that does not count is not in the list.
     batches: Vec<BatchPosition>,
     pub(crate) hard_state: HardState,
-    pub(crate) applied: Applied,
+    pub(crate) applied: AppliedState,
 }
 
 /// The place of a batch of the metadata log in the Raft log.
 struct BatchPosition {
     base_offset: Offset,
-    /// The index of the entry that contains the batch.
     index: u64,
 }
 
-impl Store {
+impl RaftLogStore {
     /// Creates the store from a snapshot, the node's latest vote, and the log entries after the snapshot.
-    pub(crate) fn new(applied: Applied, hard_state: HardState, entries: Vec<Entry>) -> Store {
+    pub(crate) fn new(applied: AppliedState, hard_state: HardState, entries: Vec<Entry>) -> RaftLogStore {
         assert!(
             entries.first().is_none_or(|first| first.index == applied.position.index + 1),
             "entries follow the snapshot"
         );
-        Store { start: applied.position, entries, batches: Vec::new(), hard_state, applied }
+        RaftLogStore { start: applied.position, entries, batches: Vec::new(), hard_state, applied }
     }
 
     /// Stores log entries at their indexes, and removes all entries after them.
@@ -76,7 +75,7 @@ impl Store {
     }
 
     /// Replaces the node's whole state by a snapshot from the leader.
-    pub(crate) fn install(&mut self, applied: Applied) {
+    pub(crate) fn install(&mut self, applied: AppliedState) {
         self.entries.clear();
         self.batches.clear();
         self.start = applied.position;
@@ -98,7 +97,7 @@ impl Store {
     }
 }
 
-impl Storage for Store {
+impl Storage for RaftLogStore {
     fn initial_state(&self) -> raft::Result<RaftState> {
         Ok(RaftState::new(self.hard_state.clone(), self.applied.conf_state.clone()))
     }
@@ -141,7 +140,7 @@ impl Storage for Store {
     /// Returns a snapshot of the cluster metadata with the current voters, to send to another node. An earlier snapshot might
     /// lack that node, which would then ignore it forever.
     fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<Snapshot> {
-        let Applied { position, conf_state, .. } = &self.applied;
+        let AppliedState { position, conf_state, .. } = &self.applied;
         if position.index < request_index {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }

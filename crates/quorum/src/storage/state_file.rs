@@ -18,16 +18,16 @@ use metadata::{Image, LogEnd, Voter};
 use raft::eraftpb::{ConfState, Snapshot};
 use record::{LeaderEpoch, Offset, Uuid};
 
-use super::deleted_topics::Removed;
+use super::deleted_topics::DeletedTopicIds;
 use crate::codec;
 use crate::error::{OpenError, QuorumError, SnapshotError};
-use crate::membership::member::{MemberId, Members};
+use crate::membership::member::{MemberId, QuorumMembers};
 
 const MAGIC: [u8; 4] = *b"OTS2";
 
 /// The position of an entry in the Raft log: its index, and the term in which it was written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Position {
+pub(crate) struct RaftLogPosition {
     pub(crate) index: u64,
     pub(crate) term: u64,
 }
@@ -39,28 +39,28 @@ pub(crate) fn epoch(term: u64) -> LeaderEpoch {
 
 /// The state that results from all entries of the Raft log up to a position.
 #[derive(Debug, Clone)]
-pub(crate) struct Applied {
-    pub(crate) position: Position,
+pub(crate) struct AppliedState {
+    pub(crate) position: RaftLogPosition,
     /// The numbers of the voters and learners in the Raft engine.
     pub(crate) conf_state: ConfState,
-    pub(crate) members: Members,
+    pub(crate) members: QuorumMembers,
     /// An index since which the voters have not changed. Files and snapshots don't store it, so it begins at their
     /// position.
     pub(crate) voters_since: u64,
     pub(crate) image: Arc<Image>,
-    pub(crate) removed: Removed,
+    pub(crate) removed: DeletedTopicIds,
 }
 
-impl Applied {
+impl AppliedState {
     /// Returns the state of a new member, which knows nothing of its cluster yet.
-    pub(crate) fn nothing() -> Applied {
-        Applied {
-            position: Position::default(),
+    pub(crate) fn nothing() -> AppliedState {
+        AppliedState {
+            position: RaftLogPosition::default(),
             conf_state: ConfState::default(),
-            members: Members::default(),
+            members: QuorumMembers::default(),
             voters_since: 0,
             image: Arc::new(Image::new(Uuid::ZERO)),
-            removed: Removed::default(),
+            removed: DeletedTopicIds::default(),
         }
     }
 
@@ -106,27 +106,38 @@ impl Applied {
         w.into_bytes()
     }
 
-    fn decode_shared(position: Position, conf_state: ConfState, shared: &[u8]) -> Result<Applied, SnapshotError> {
+    fn decode_shared(
+        position: RaftLogPosition,
+        conf_state: ConfState,
+        shared: &[u8],
+    ) -> Result<AppliedState, SnapshotError> {
         let mut r = Reader::new(shared);
-        let members = Members::decode(&mut r)?;
+        let members = QuorumMembers::decode(&mut r)?;
         let cluster_id = r.uuid()?;
         let end = LogEnd { offset: Offset(r.i64()?), epoch: LeaderEpoch(r.i32()?) };
         let image = checkpoint::decode(cluster_id, end, r.bytes()?)?.image;
-        let removed = Removed::decode(&mut r)?;
+        let removed = DeletedTopicIds::decode(&mut r)?;
         r.finish()?;
-        Ok(Applied { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed })
+        Ok(AppliedState {
+            position,
+            conf_state,
+            members,
+            voters_since: position.index,
+            image: Arc::new(image),
+            removed,
+        })
     }
 
     /// Decodes the state in a snapshot from the leader.
-    pub(crate) fn from_snapshot(snapshot: &Snapshot) -> Result<Applied, SnapshotError> {
+    pub(crate) fn from_snapshot(snapshot: &Snapshot) -> Result<AppliedState, SnapshotError> {
         let metadata = snapshot.get_metadata();
-        let position = Position { index: metadata.index, term: metadata.term };
-        Applied::decode_shared(position, metadata.get_conf_state().clone(), &snapshot.data)
+        let position = RaftLogPosition { index: metadata.index, term: metadata.term };
+        AppliedState::decode_shared(position, metadata.get_conf_state().clone(), &snapshot.data)
     }
 }
 
 /// Replaces the state file durably by one with the identity of the member and the state `applied`.
-pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &Applied) -> Result<(), QuorumError> {
+pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &AppliedState) -> Result<(), QuorumError> {
     let mut w = Writer::new();
     w.broker(identity.node);
     w.uuid(identity.directory);
@@ -139,32 +150,36 @@ pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &Appl
 }
 
 /// Reads the identity of the member and its state from the state file.
-pub(crate) fn read(disk: &Disk, path: &Path) -> Result<(MemberId, Applied), OpenError> {
-    read_with(disk, path, Applied::decode_shared)
+pub(crate) fn read(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedState), OpenError> {
+    read_with(disk, path, AppliedState::decode_shared)
 }
 
 /// Reads the state file like [`read`], but leaves out the cluster metadata, which take long to restore.
-pub(crate) fn read_members(disk: &Disk, path: &Path) -> Result<(MemberId, Applied), OpenError> {
+pub(crate) fn read_members(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedState), OpenError> {
     read_with(disk, path, |position, conf_state, shared| {
-        let members = Members::decode(&mut Reader::new(shared))?;
-        Ok(Applied { position, conf_state, members, voters_since: position.index, ..Applied::nothing() })
+        let members = QuorumMembers::decode(&mut Reader::new(shared))?;
+        Ok(AppliedState { position, conf_state, members, voters_since: position.index, ..AppliedState::nothing() })
     })
 }
 
 /// A function that decodes the shared part of a state.
-type DecodeShared = fn(Position, ConfState, &[u8]) -> Result<Applied, SnapshotError>;
+type SharedStateDecoder = fn(RaftLogPosition, ConfState, &[u8]) -> Result<AppliedState, SnapshotError>;
 
-fn read_with(disk: &Disk, path: &Path, decode_shared: DecodeShared) -> Result<(MemberId, Applied), OpenError> {
+fn read_with(
+    disk: &Disk,
+    path: &Path,
+    decode_shared: SharedStateDecoder,
+) -> Result<(MemberId, AppliedState), OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged("its checksum is wrong".into()))?;
     decode(body, decode_shared).map_err(|source| OpenError::Decode { path: path.to_owned(), source })
 }
 
-fn decode(body: &[u8], decode_shared: DecodeShared) -> Result<(MemberId, Applied), SnapshotError> {
+fn decode(body: &[u8], decode_shared: SharedStateDecoder) -> Result<(MemberId, AppliedState), SnapshotError> {
     let mut r = Reader::new(body);
     let identity = MemberId { node: r.broker()?, directory: r.uuid()? };
-    let position = Position { index: r.u64()?, term: codec::term(&mut r)? };
+    let position = RaftLogPosition { index: r.u64()?, term: codec::term(&mut r)? };
     let conf_state = codec::conf_state(&mut r)?;
     let shared = r.bytes()?;
     r.finish()?;

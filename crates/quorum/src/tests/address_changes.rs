@@ -2,7 +2,7 @@
 
 use metadata::Voter;
 
-use super::simulated_network::{Network, port};
+use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
 use crate::{Change, Roster, StepError, Verdict};
 
@@ -11,14 +11,14 @@ fn roster(quorum: &Quorum) -> Roster {
 }
 
 /// Returns three voters whose messages arrive only at the right addresses. Each restart gives a node another one.
-fn three() -> Network {
-    let mut network = Network::of_three();
+fn three() -> SimulatedNetwork {
+    let mut network = SimulatedNetwork::of_three();
     network.checks_addresses = true;
     network.tick(3);
     network
 }
 
-impl Network {
+impl SimulatedNetwork {
     /// Lets `ticks` pass, in which the nodes of each pair exchange their rosters again and again.
     fn introduce(&mut self, pairs: &[(i32, i32)], has_vacated: bool, ticks: usize) {
         for _ in 0..ticks {
@@ -111,7 +111,7 @@ fn a_voter_that_missed_a_move_learns_it_from_the_moved_one() {
 
 #[test]
 fn one_voter_becomes_three_although_one_of_the_new_ones_fails() {
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     [2, 3].into_iter().for_each(|node| network.join(node));
     let promoted = [network.id(2), network.id(3)];
     network.silent.insert(2);
@@ -123,7 +123,7 @@ fn one_voter_becomes_three_although_one_of_the_new_ones_fails() {
 
 #[test]
 fn a_later_leader_completes_an_exchange() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.join(4);
     let (new, old) = (network.id(4), network.id(3));
     network.node(1).exchange(&[new], &[old]).unwrap();
@@ -147,7 +147,7 @@ fn a_later_leader_completes_an_exchange() {
 
 #[test]
 fn restored_voters_do_not_elect_each_other_by_an_old_list() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     [4, 5].into_iter().for_each(|node| network.join(node));
     let backups = [2, 3].map(|node| (node, network.disks[&node].fork_after_process_crash()));
     let (new, old) = ([network.id(4), network.id(5)], [network.id(2), network.id(3)]);
@@ -166,7 +166,7 @@ fn restored_voters_do_not_elect_each_other_by_an_old_list() {
 
 #[test]
 fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     let backups = [2, 3].map(|node| (node, network.disks[&node].fork_after_process_crash()));
     network.commit(1);
     let current = roster(&network.nodes[&1]);
@@ -176,7 +176,7 @@ fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() 
         network.disks.insert(node, disk);
         network.node(node).meet(&current);
     }
-    let has_other_leader = |network: &Network| [2, 3].iter().any(|node| network.nodes[node].is_leader());
+    let has_other_leader = |network: &SimulatedNetwork| [2, 3].iter().any(|node| network.nodes[node].is_leader());
     network.tick(90);
     assert!(!has_other_leader(&network));
     // The node never answers, so the others go on in the end.
@@ -186,7 +186,7 @@ fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() 
 
 #[test]
 fn a_sole_voter_takes_nothing_from_another_leader() {
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     let backup = network.disks[&1].fork_after_process_crash();
     for node in [2, 3] {
         network.join(node);

@@ -3,7 +3,7 @@
 use super::*;
 
 /// An acknowledged record, given by the feature level that it sets, and the number of disk operations until its acknowledgement.
-struct Acknowledged {
+struct AcknowledgedWrites {
     level: i16,
     ops: usize,
 }
@@ -13,11 +13,11 @@ fn what_was_acknowledged_survives_every_crash() {
     let small = Options { compact_after_bytes: 400, ..options(1, Start::Bootstrap) };
     let sim = disk();
     sim.forget_history();
-    let mut acknowledged = vec![Acknowledged { level: 0, ops: 0 }];
+    let mut acknowledged = vec![AcknowledgedWrites { level: 0, ops: 0 }];
     let mut quorum = open_with(&sim, &small, 100).unwrap();
     for level in 1..=14 {
         commit(&mut quorum, level);
-        acknowledged.push(Acknowledged { level, ops: sim.op_count() });
+        acknowledged.push(AcknowledgedWrites { level, ops: sim.op_count() });
         compact_if_due(&mut quorum);
     }
     drop(quorum);

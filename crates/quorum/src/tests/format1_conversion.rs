@@ -13,26 +13,26 @@ use record::{LeaderEpoch, ProducerId};
 
 use super::*;
 
-struct Golden {
+struct Format1Files {
     name: &'static str,
     snapshot: &'static [u8],
     log: &'static [u8],
 }
 
-const GOLDEN: [Golden; 2] = [
-    Golden {
+const GOLDEN: [Format1Files; 2] = [
+    Format1Files {
         name: "journal",
         snapshot: include_bytes!("../../golden/format1/journal/snapshot"),
         log: include_bytes!("../../golden/format1/journal/log"),
     },
-    Golden {
+    Format1Files {
         name: "compacted",
         snapshot: include_bytes!("../../golden/format1/compacted/snapshot"),
         log: include_bytes!("../../golden/format1/compacted/log"),
     },
 ];
 
-impl Golden {
+impl Format1Files {
     fn disk(&self) -> SimDisk {
         let (sim, dir) = (disk(), Path::new(DIR));
         let disk = Disk::sim(sim.clone());

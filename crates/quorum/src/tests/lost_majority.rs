@@ -1,6 +1,6 @@
 //! A quorum that lost its majority continues with one of its members.
 
-use super::simulated_network::Network;
+use super::simulated_network::SimulatedNetwork;
 use super::*;
 use crate::{Change, RecoverError, StepError, begin_anew, recover};
 
@@ -10,7 +10,7 @@ fn recover_node(sim: &SimDisk) -> Result<crate::Recovered, RecoverError> {
 
 #[test]
 fn the_last_member_continues_with_everything_in_its_log() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     // Node 2 stores a batch, and never learns that it is committed.
     network.cut = [(2, 1), (3, 1)].into();
@@ -57,7 +57,7 @@ fn the_last_member_continues_with_everything_in_its_log() {
 /// the middle of that.
 #[test]
 fn a_node_that_the_recovered_quorum_forgot_begins_anew() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     let (recovered, left) = [2, 3].map(|node| network.disks[&node].fork_after_process_crash()).into();
     recover_node(&recovered).unwrap();
@@ -76,7 +76,7 @@ fn a_node_that_the_recovered_quorum_forgot_begins_anew() {
         }
     }
 
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     network.nodes.clear();
     network.start(2, Start::Join, recovered);
     network.start(3, Start::Join, left);
@@ -100,7 +100,7 @@ fn a_quorum_that_lost_nobody_is_left_alone() {
 #[test]
 fn a_member_that_got_an_older_copy_of_its_directory_catches_up() {
     for (node, is_compacted) in [(3, false), (3, true), (4, false), (4, true)] {
-        let mut network = Network::of_three();
+        let mut network = SimulatedNetwork::of_three();
         network.join(4);
         let old = network.disks[&node].fork_after_process_crash();
         (1..5).for_each(|number| network.commit(number));

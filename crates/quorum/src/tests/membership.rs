@@ -3,13 +3,13 @@
 use metadata::records::TopicRecord;
 use record::Offset;
 
-use super::simulated_network::{Network, port};
+use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
 use crate::{Change, ChangeError, MemberId, StepError};
 
 #[test]
 fn all_members_learn_the_endpoints_of_the_others() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.join(4);
     let expected = [1, 2, 3].map(|node| network.nodes[&node].member());
     for quorum in network.nodes.values() {
@@ -22,7 +22,7 @@ fn all_members_learn_the_endpoints_of_the_others() {
 
 #[test]
 fn a_member_with_new_endpoints_updates_them() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.join(4);
     for node in [2, 4] {
         network.restart(node);
@@ -45,7 +45,7 @@ fn a_member_with_new_endpoints_updates_them() {
 
 #[test]
 fn a_node_that_lost_its_directory_returns_as_a_new_member() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     let lost = network.id(3);
     network.nodes.remove(&3);
@@ -79,7 +79,7 @@ fn a_node_that_lost_its_directory_returns_as_a_new_member() {
 
 #[test]
 fn a_new_voter_counts_after_a_restart_of_all() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.tick(3);
     // Nothing was written since the last voter joined. Node 1 never returns.
     network.nodes.remove(&1);
@@ -95,7 +95,7 @@ fn a_new_voter_counts_after_a_restart_of_all() {
 
 #[test]
 fn a_follower_restarts_with_all_but_its_last_batch_in_force() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     (1..=3).for_each(|number| network.commit(number));
     let disk = network.disks[&2].fork_after_process_crash();
     assert_eq!(level_of(&open_with(&disk, &options(2, Start::Join), 100).unwrap()), 2);
@@ -103,7 +103,7 @@ fn a_follower_restarts_with_all_but_its_last_batch_in_force() {
 
 #[test]
 fn a_sole_voter_with_new_endpoints_leads_at_once_after_each_restart() {
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     for number in 1..4 {
         network.restart(1);
         assert!(network.nodes[&1].is_leader(), "start {number}");
@@ -114,7 +114,7 @@ fn a_sole_voter_with_new_endpoints_leads_at_once_after_each_restart() {
 
 #[test]
 fn the_founder_never_leads_alone_after_others_joined() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.tick(3);
     // The state file of node 1 still names node 1 alone. All changes since are in the journal.
     let disk = network.disks[&1].fork_after_process_crash();
@@ -136,11 +136,11 @@ fn the_founder_never_leads_alone_after_others_joined() {
 
 #[test]
 fn changes_that_make_no_sense_are_refused() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     let [leader, second] = [1, 2].map(|node| network.nodes[&node].member());
     let stranger = MemberId { node: BrokerId(2), directory: id(9_999) };
     let unknown = metadata::Voter { directory: stranger.directory, ..second.clone() };
-    let refuse = |network: &mut Network, change| network.node(1).change(&change).unwrap_err();
+    let refuse = |network: &mut SimulatedNetwork, change| network.node(1).change(&change).unwrap_err();
     assert!(matches!(refuse(&mut network, Change::Remove(stranger)), ChangeError::UnknownMember(id) if id == stranger));
     assert!(matches!(refuse(&mut network, Change::Update(unknown)), ChangeError::UnknownMember(id) if id == stranger));
     assert!(matches!(refuse(&mut network, Change::Remove((&leader).into())), ChangeError::LeaderLeaves(BrokerId(1))));
@@ -154,7 +154,7 @@ fn changes_that_make_no_sense_are_refused() {
 
 #[test]
 fn a_full_disk_delays_a_follower_and_does_not_stop_it() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.disks[&3].set_capacity(1);
     for batch in 0..3 {
         // Each batch has 1 MiB, as much as the journal reserves.
@@ -186,7 +186,7 @@ fn a_full_disk_delays_a_follower_and_does_not_stop_it() {
 
 #[test]
 fn the_leader_knows_how_far_the_others_are() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     network.tick(2);
     network.silent.insert(3);

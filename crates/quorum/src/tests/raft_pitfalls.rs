@@ -1,12 +1,12 @@
 //! The quorum avoids known traps of the Raft engine, such as a leader that is removed before it has a successor.
 
-use super::simulated_network::Network;
+use super::simulated_network::SimulatedNetwork;
 use super::*;
 use crate::{Change, ChangeError, ProposeError};
 
 #[test]
 fn three_nodes_agree() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     let begin = network.nodes[&1].image().end().offset;
     (1..5).for_each(|number| network.commit(number));
     network.tick(2);
@@ -22,7 +22,7 @@ fn three_nodes_agree() {
 
 #[test]
 fn a_deposed_leaders_batch_is_lost_to_the_new_leader() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     network.silent.insert(1);
     let lost = network.node(1).propose(level(100), NOW_MS).unwrap();
@@ -37,7 +37,7 @@ fn a_deposed_leaders_batch_is_lost_to_the_new_leader() {
 
 #[test]
 fn compaction_keeps_what_is_acknowledged_but_not_committed() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     network.cut = [(2, 1), (3, 1)].into();
     network.node(1).propose(level(2), NOW_MS).unwrap();
@@ -56,7 +56,7 @@ fn compaction_keeps_what_is_acknowledged_but_not_committed() {
 
 #[test]
 fn trap_1_a_snapshot_whose_fate_is_not_reported_holds_up_its_receiver() {
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     network.commit(1);
     network.lose_snapshots = true;
     network.join(2);
@@ -71,7 +71,7 @@ fn trap_1_a_snapshot_whose_fate_is_not_reported_holds_up_its_receiver() {
 
 #[test]
 fn trap_2_a_snapshot_names_the_node_that_it_is_for() {
-    let mut network = Network::new();
+    let mut network = SimulatedNetwork::new();
     network.commit(1);
     network.node(1).compact().unwrap(); // The snapshot on disk knows of node 1 alone.
     network.join(2);
@@ -83,7 +83,7 @@ fn trap_2_a_snapshot_names_the_node_that_it_is_for() {
 
 #[test]
 fn trap_3_a_leader_is_not_removed_before_it_hands_over() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     let first = network.id(1);
     let refused = network.node(1).change(&Change::Remove(first));
     assert!(matches!(refused, Err(ChangeError::LeaderLeaves(BrokerId(1)))));
@@ -97,7 +97,7 @@ fn trap_3_a_leader_is_not_removed_before_it_hands_over() {
 
 #[test]
 fn trap_3_a_leader_that_must_commit_its_own_removal_steps_down() {
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     // The other nodes accept the change, but node 1 does not receive their responses. The change stays uncommitted.
     network.cut = [(2, 1), (3, 1)].into();
     network.change(&Change::Remove(network.id(2)));
@@ -118,7 +118,7 @@ fn trap_3_a_leader_that_must_commit_its_own_removal_steps_down() {
 fn trap_4_nothing_is_promised_before_it_is_durable() {
     // Whenever a node sends messages, the test network simulates a power failure on a copy of its disk and checks that everything
     // acknowledged survives.
-    let mut network = Network::of_three();
+    let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     network.silent.insert(1);
     elect(&mut network, 2, 3);
@@ -130,7 +130,7 @@ fn trap_4_nothing_is_promised_before_it_is_durable() {
 
 /// Lets node `candidate` request a vote from `other`. Neither has heard from a leader for 12 ticks, so `other` does not ignore
 /// the request.
-fn elect(network: &mut Network, candidate: i32, other: i32) {
+fn elect(network: &mut SimulatedNetwork, candidate: i32, other: i32) {
     for node in [candidate, other] {
         network.node(node).set_election_timeout(19);
         (0..12).for_each(|_| network.node(node).tick());

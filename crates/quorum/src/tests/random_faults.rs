@@ -14,7 +14,7 @@ use crate::{Change, Message};
 
 const NODES: std::ops::RangeInclusive<i32> = 1..=3;
 
-struct Node {
+struct SimulatedNode {
     quorum: Quorum,
     disk: SimDisk,
     /// The end of the node's own copy of the metadata log, for others to read.
@@ -25,7 +25,7 @@ struct Node {
 
 struct Simulation {
     rng: Rng,
-    nodes: BTreeMap<i32, Node>,
+    nodes: BTreeMap<i32, SimulatedNode>,
     in_transit: Vec<Message>,
     /// The bytes of each committed batch, by its base offset.
     log: BTreeMap<Offset, Vec<u8>>,
@@ -54,7 +54,7 @@ impl Simulation {
         let quorum = open_with(&disk, &options(node, start), self.ids).unwrap();
         disk.forget_history();
         let log_end = self.nodes.get(&node).map_or(Offset(0), |node| node.log_end);
-        self.nodes.insert(node, Node { quorum, disk, log_end, proposed: None });
+        self.nodes.insert(node, SimulatedNode { quorum, disk, log_end, proposed: None });
         self.read(node);
     }
 
@@ -228,12 +228,12 @@ fn no_committed_batch_is_lost_or_doubled() {
 }
 
 /// The numbers of what happened in a simulation.
-struct Run {
+struct SimulationResult {
     acknowledged: usize,
     lost_directories: usize,
 }
 
-fn simulate(seed: u64) -> Run {
+fn simulate(seed: u64) -> SimulationResult {
     let mut simulation = Simulation::new(seed);
     let directories = |simulation: &Simulation| -> Vec<Uuid> {
         simulation.nodes.values().map(|node| node.quorum.member().directory).collect()
@@ -247,5 +247,5 @@ fn simulate(seed: u64) -> Run {
         assert!(image.topic_by_id(*topic).is_some(), "the topic {topic} is lost");
     }
     let lost_directories = directories(&simulation).iter().filter(|directory| !first.contains(directory)).count();
-    Run { acknowledged: simulation.acknowledged.len(), lost_directories }
+    SimulationResult { acknowledged: simulation.acknowledged.len(), lost_directories }
 }

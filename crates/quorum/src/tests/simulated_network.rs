@@ -10,7 +10,7 @@ use raft::eraftpb::MessageType;
 use super::*;
 use crate::{Change, MemberId, Message};
 
-pub(super) struct Network {
+pub(super) struct SimulatedNetwork {
     pub(super) nodes: BTreeMap<i32, Quorum>,
     pub(super) disks: BTreeMap<i32, SimDisk>,
     /// The ids of the nodes that neither send nor receive messages.
@@ -27,10 +27,10 @@ pub(super) struct Network {
     ports: BTreeMap<i32, u16>,
 }
 
-impl Network {
+impl SimulatedNetwork {
     /// Creates a network whose only node is node 1, the leader.
-    pub(super) fn new() -> Network {
-        let mut network = Network {
+    pub(super) fn new() -> SimulatedNetwork {
+        let mut network = SimulatedNetwork {
             nodes: BTreeMap::new(),
             disks: BTreeMap::new(),
             silent: BTreeSet::new(),
@@ -46,8 +46,8 @@ impl Network {
     }
 
     /// Creates a network with the voters 1 to 3. Node 1 is the leader.
-    pub(super) fn of_three() -> Network {
-        let mut network = Network::new();
+    pub(super) fn of_three() -> SimulatedNetwork {
+        let mut network = SimulatedNetwork::new();
         for node in [2, 3] {
             network.join(node);
             network.change(&Change::AddVoter(network.nodes[&node].member()));

@@ -172,8 +172,8 @@ fn directories_that_are_not_whole_are_refused() {
     }
     drop(quorum);
     let [journal, state, guard] = ["journal", "state", "snapshot"].map(|name| Path::new(DIR).join(name));
-    type Harm<'a> = &'a dyn Fn(&Disk);
-    let table: [(&str, Harm<'_>); 7] = [
+    type FileDamage<'a> = &'a dyn Fn(&Disk);
+    let table: [(&str, FileDamage<'_>); 7] = [
         ("no journal", &|disk| disk.remove_file(&journal).unwrap()),
         ("no state", &|disk| disk.remove_file(&state).unwrap()),
         ("neither state nor guard", &|disk| [&state, &guard].iter().for_each(|path| disk.remove_file(path).unwrap())),

@@ -270,7 +270,7 @@ fn a_heartbeat_ends_a_wrong_suspicion_but_gives_no_lease_before_the_broker_knows
     assert_eq!(cluster.ask(Request::Heartbeat(aware)), reply(true));
     cluster.run_for(4000);
     let image = cluster.active().quorum().image();
-    assert_eq!(cluster.active().suspicions.suspects(&image), [], "its probes still fail, and no longer count");
+    assert_eq!(cluster.active().detector.suspects(&image), [], "its probes still fail, and no longer count");
 }
 
 #[test]

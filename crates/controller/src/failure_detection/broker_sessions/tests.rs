@@ -47,17 +47,17 @@ fn each_heartbeat_has_its_transition() {
     let fence = |beat: Heartbeat| Heartbeat { wants_fence: true, ..beat };
     let stop = |beat: Heartbeat| Heartbeat { wants_shut_down: true, ..beat };
     for (state, beat, expected) in [
-        (Fenced, heartbeat(20), Transition::Unfence),
-        (Fenced, heartbeat(19), Transition::None),
-        (Fenced, fence(heartbeat(20)), Transition::None),
-        (Fenced, stop(heartbeat(20)), Transition::None),
-        (Serving, heartbeat(20), Transition::None),
-        (Serving, fence(heartbeat(20)), Transition::Fence),
-        (Serving, stop(heartbeat(20)), Transition::BeginShutDown),
-        (ShuttingDown, stop(heartbeat(20)), Transition::Fence),
-        (ShuttingDown, fence(heartbeat(20)), Transition::Fence),
+        (Fenced, heartbeat(20), BrokerTransition::Unfence),
+        (Fenced, heartbeat(19), BrokerTransition::None),
+        (Fenced, fence(heartbeat(20)), BrokerTransition::None),
+        (Fenced, stop(heartbeat(20)), BrokerTransition::None),
+        (Serving, heartbeat(20), BrokerTransition::None),
+        (Serving, fence(heartbeat(20)), BrokerTransition::Fence),
+        (Serving, stop(heartbeat(20)), BrokerTransition::BeginShutDown),
+        (ShuttingDown, stop(heartbeat(20)), BrokerTransition::Fence),
+        (ShuttingDown, fence(heartbeat(20)), BrokerTransition::Fence),
     ] {
-        let mut sessions = Sessions::new(OWN, TIMEOUT);
+        let mut sessions = BrokerSessions::new(OWN, TIMEOUT);
         assert_eq!(sessions.beat(&image(state, OWN), &beat, Duration::ZERO), expected, "{state:?} {beat:?}");
     }
 }
@@ -65,10 +65,11 @@ fn each_heartbeat_has_its_transition() {
 #[test]
 fn a_broker_stops_only_when_it_leads_nothing_and_the_others_know() {
     let third = BrokerId(3);
-    let mut sessions = Sessions::new(OWN, TIMEOUT);
+    let mut sessions = BrokerSessions::new(OWN, TIMEOUT);
     let stop = Heartbeat { wants_shut_down: true, ..heartbeat(99) };
-    let may_stop =
-        |sessions: &mut Sessions, image: &Image| sessions.beat(image, &stop, Duration::ZERO) == Transition::Fence;
+    let may_stop = |sessions: &mut BrokerSessions, image: &Image| {
+        sessions.beat(image, &stop, Duration::ZERO) == BrokerTransition::Fence
+    };
     assert!(!may_stop(&mut sessions, &image(BrokerState::ShuttingDown, OTHER)), "it leads a partition");
     let mut moved = image(BrokerState::ShuttingDown, OWN);
     moved
@@ -85,7 +86,7 @@ fn a_broker_stops_only_when_it_leads_nothing_and_the_others_know() {
 #[test]
 fn silent_brokers_expire_and_the_own_one_never_does() {
     let image = image(BrokerState::Serving, OWN);
-    let mut sessions = Sessions::new(OWN, TIMEOUT);
+    let mut sessions = BrokerSessions::new(OWN, TIMEOUT);
     sessions.begin(&image, None, Duration::from_secs(100));
     assert_eq!(sessions.expired(&image, Duration::from_secs(108)), None);
     assert_eq!(sessions.expired(&image, Duration::from_secs(109)), Some((OTHER, 20)));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::fixture::{Fixture, Join, known, new};
 use crate::groups::classic_group::ClassicGroup;
-use crate::groups::classic_members::Member;
+use crate::groups::classic_members::ClassicGroupMember;
 use crate::records::MemberMetadata;
 use crate::{RebalanceCause, Record};
 
@@ -32,7 +32,7 @@ fn a_removed_group_responds_to_parked_syncs() {
     ]);
 }
 
-fn member(id: &str, protocols: &[&str], assignment: &str) -> Member {
+fn member(id: &str, protocols: &[&str], assignment: &str) -> ClassicGroupMember {
     let metadata = MemberMetadata {
         member_id: super::fixture::long(id).into(),
         instance_id: None,
@@ -43,7 +43,7 @@ fn member(id: &str, protocols: &[&str], assignment: &str) -> Member {
         subscription: Arc::default(),
         assignment: assignment.as_bytes().into(),
     };
-    Member::of(&metadata, protocols.iter().map(|name| ((*name).into(), Arc::default())).collect())
+    ClassicGroupMember::of(&metadata, protocols.iter().map(|name| ((*name).into(), Arc::default())).collect())
 }
 
 fn put(fixture: &mut Fixture, rebalance: Option<RebalanceCause>) {

@@ -3,7 +3,7 @@
 use wire::ErrorCode;
 
 use super::fixture::{Fixture, Join, known, named, new};
-use crate::runtime::timers::Timer;
+use crate::runtime::timers::GroupTimer;
 
 const NONE: ErrorCode = ErrorCode::NONE;
 const UNKNOWN: ErrorCode = ErrorCode::UNKNOWN_MEMBER_ID;
@@ -92,5 +92,8 @@ fn a_group_that_all_members_have_left_has_no_timers() {
     assert_eq!(fixture.leave(&[("a-1", None), ("b-2", None)]), [NONE, NONE]);
     let timers = &fixture.is("Empty").shard.timers;
     let group = || "g".into();
-    assert_eq!([Timer::JoinPhase(group()), Timer::SyncPhase(group())].map(|timer| timers.due(&timer)), [None, None]);
+    assert_eq!(
+        [GroupTimer::JoinPhase(group()), GroupTimer::SyncPhase(group())].map(|timer| timers.due(&timer)),
+        [None, None]
+    );
 }

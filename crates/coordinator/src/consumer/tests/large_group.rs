@@ -7,20 +7,20 @@ use super::*;
 const MEMBERS: usize = 1_000;
 
 /// All members of a large group, each with the epoch and partitions that its client knows.
-struct Crowd {
+struct LargeGroup {
     fixture: Fixture,
     ids: Vec<String>,
     epochs: Vec<i32>,
     has: Vec<Partitions>,
 }
 
-impl Crowd {
-    fn new() -> Crowd {
+impl LargeGroup {
+    fn new() -> LargeGroup {
         let mut fixture =
             Fixture::new(&[]).with(|settings| settings.consumer.assignment_interval = Duration::from_secs(1));
         topics().iter().for_each(|name| fixture.topic(name, 100));
         let ids = (0..MEMBERS).map(|n| format!("{n:08}-0000-0000-0000-000000000000")).collect();
-        Crowd { fixture, ids, epochs: vec![0; MEMBERS], has: vec![Partitions::new(); MEMBERS] }
+        LargeGroup { fixture, ids, epochs: vec![0; MEMBERS], has: vec![Partitions::new(); MEMBERS] }
     }
 
     /// Sends the heartbeat of member number `who` without the slow checks of [`Fixture::step`]. Returns the number of records
@@ -82,7 +82,7 @@ fn topics() -> Vec<String> {
 #[test]
 #[expect(clippy::disallowed_methods, reason = "how long it takes is what is looked at")]
 fn a_thousand_members_reconcile_within_seconds() {
-    let mut crowd = Crowd::new();
+    let mut crowd = LargeGroup::new();
     let mut times = Vec::new();
     let mut start = Instant::now();
     let mut lap = |what| times.push((what, std::mem::replace(&mut start, Instant::now()).elapsed()));

@@ -42,7 +42,7 @@ fn joins<'a>(member: &'a str, instance: Option<&'a str>, metadata: &'a [u8]) -> 
 }
 
 /// The partitions that a member owns, by topic name.
-type Given<'a> = &'a [(&'a str, &'a [i32])];
+type GivenPartitions<'a> = &'a [(&'a str, &'a [i32])];
 
 impl Fixture {
     fn join_group(&mut self, version: i16, request: &JoinGroupRequest<'_>) -> Option<JoinResponse> {
@@ -116,7 +116,7 @@ impl Fixture {
 
     /// Creates the given topics with their numbers of partitions, and a stable classic group in which each member has the given
     /// partitions. The first member leads.
-    fn classic(topics: &[(&str, i32)], members: &[(&str, Given<'_>)]) -> Fixture {
+    fn classic(topics: &[(&str, i32)], members: &[(&str, GivenPartitions<'_>)]) -> Fixture {
         let mut fixture =
             Fixture::new(topics).with(|settings| settings.initial_rebalance_delay = Duration::from_secs(3));
         let names: Vec<&str> = topics.iter().map(|(name, _)| *name).collect();
@@ -508,8 +508,8 @@ fn a_parked_join_is_refused_when_the_group_is_converted() {
 #[test]
 fn members_keep_their_owned_partitions_if_the_group_is_converted_during_a_rebalance() {
     // Columns: generation and owned partitions that each member reports, and the partitions that each has afterwards.
-    type Said<'a> = (i32, Given<'a>);
-    let table: &[([Said<'_>; 2], [Given<'_>; 2])] = &[
+    type ReportedAssignment<'a> = (i32, GivenPartitions<'a>);
+    let table: &[([ReportedAssignment<'_>; 2], [GivenPartitions<'_>; 2])] = &[
         ([(1, &[("a", &[0])]), (1, &[("a", &[1])])], [&[("a", &[0])], &[("a", &[1])]]),
         ([(1, &[("a", &[0, 1])]), (0, &[("a", &[1])])], [&[("a", &[0, 1])], &[]]),
         ([(0, &[("a", &[0, 1])]), (1, &[("a", &[1])])], [&[("a", &[0])], &[("a", &[1])]]),
@@ -540,7 +540,7 @@ fn members_keep_their_owned_partitions_if_the_group_is_converted_during_a_rebala
     }
 }
 
-fn blob_of(generation_id: i32, has: Given<'_>) -> Vec<u8> {
+fn blob_of(generation_id: i32, has: GivenPartitions<'_>) -> Vec<u8> {
     let owned = has
         .iter()
         .map(|(topic, partitions)| consumer_protocol::TopicPartitions { topic, partitions: (*partitions).into() });

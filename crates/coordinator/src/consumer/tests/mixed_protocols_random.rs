@@ -28,7 +28,7 @@ enum Phase {
 }
 
 #[derive(Debug)]
-struct Classic {
+struct ClassicConsumer {
     id: String,
     ticket: Ticket,
     phase: Phase,
@@ -40,7 +40,7 @@ struct Classic {
 struct Simulation {
     fixture: Fixture,
     random: Random,
-    classic: Vec<Classic>,
+    classic: Vec<ClassicConsumer>,
     consumers: Vec<(String, i32, Partitions)>,
     born: u64,
 }
@@ -54,7 +54,7 @@ impl Simulation {
         let (some_classic, some_consumer) =
             (self.random.below(1 + classic) as usize, self.random.below(1 + consumers) as usize);
         match self.random.below(16) {
-            0 if classic < 4 => self.classic.push(Classic {
+            0 if classic < 4 => self.classic.push(ClassicConsumer {
                 id: String::new(),
                 ticket: Ticket(self.born * 10),
                 phase: Phase::Out,
@@ -120,7 +120,7 @@ impl Simulation {
             Phase::Joining => {}
             Phase::Joined => self.sync(who),
             Phase::In => {
-                let Classic { id, generation, .. } = &self.classic[who];
+                let ClassicConsumer { id, generation, .. } = &self.classic[who];
                 let request = HeartbeatRequest {
                     group_id: "g",
                     generation_id: *generation,

@@ -4,9 +4,9 @@ use wire::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteRequestPart
 
 use super::*;
 
-type Deleted = Result<Vec<ErrorCode>, ErrorCode>;
+type OffsetDeleteResult = Result<Vec<ErrorCode>, ErrorCode>;
 
-fn delete(fixture: &mut Fixture, group: &str, offsets: &[(&str, i32)]) -> (Deleted, Vec<Record>) {
+fn delete(fixture: &mut Fixture, group: &str, offsets: &[(&str, i32)]) -> (OffsetDeleteResult, Vec<Record>) {
     let topic = |(name, partition_index): &(&'static str, i32)| OffsetDeleteRequestTopic {
         name,
         partitions: vec![OffsetDeleteRequestPartition { partition_index: *partition_index }].into(),

@@ -9,9 +9,9 @@ use crate::testing::{add_topic, brokers, committed, uuid};
 
 /// Rules for tests with two configs: `size`, a number below 100, and `list`. `size` must not be 13 if `list` contains `unlucky`.
 #[derive(Debug)]
-struct Rules;
+struct TestConfigRules;
 
-impl ConfigRules for Rules {
+impl ConfigRules for TestConfigRules {
     fn check(&self, _: &ConfigResource, configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         for (key, value) in configs {
             match *key {
@@ -32,9 +32,9 @@ impl ConfigRules for Rules {
 }
 
 #[derive(Debug)]
-struct Anything;
+struct NoConfigChecks;
 
-impl ConfigRules for Anything {
+impl ConfigRules for NoConfigChecks {
     fn check(&self, _: &ConfigResource, _: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         Ok(())
     }
@@ -65,7 +65,7 @@ fn set(key: &str, value: &str) -> ConfigChange {
 
 fn intent(resources: Vec<(ConfigResource, Vec<ConfigChange>)>) -> AlterConfigs {
     let resources = resources.into_iter().map(|(resource, changes)| ResourceChanges { resource, changes }).collect();
-    AlterConfigs { resources, replace: false, validate_only: false, rules: Arc::new(Rules) }
+    AlterConfigs { resources, replace: false, validate_only: false, rules: Arc::new(TestConfigRules) }
 }
 
 /// Returns the cluster metadata after a valid change of the configs of topic `a`.
@@ -207,7 +207,7 @@ fn a_deleted_topics_configs_are_not_those_of_the_next_of_its_name() {
 #[test]
 fn a_request_of_too_many_changes_is_refused_as_a_whole() {
     let changes = |count: usize| (0..count).map(|i| set(&i.to_string(), "1")).collect();
-    let wanted = |count| AlterConfigs { rules: Arc::new(Anything), ..intent(vec![(topic("a"), changes(count))]) };
+    let wanted = |count| AlterConfigs { rules: Arc::new(NoConfigChecks), ..intent(vec![(topic("a"), changes(count))]) };
     assert!(decide(&cluster(), &wanted(MAX_CONFIGS_PER_BATCH)).is_ok());
     let refused = decide(&cluster(), &wanted(MAX_CONFIGS_PER_BATCH + 1));
     assert!(matches!(refused, Err(Refusal::PolicyViolation(_))), "{refused:?}");
@@ -248,7 +248,7 @@ fn a_replacement_that_repeats_one_in_sync_is_no_choice() {
     let image = crate::testing::after(&cluster(), vec![stored.into()]);
     for (replace, records) in [(true, 0), (false, 1)] {
         let wanted = intent(vec![(ConfigResource::DefaultBroker, vec![set(MIN_IN_SYNC, "1")])]);
-        let decision = decide(&image, &AlterConfigs { replace, rules: Arc::new(Anything), ..wanted }).unwrap();
+        let decision = decide(&image, &AlterConfigs { replace, rules: Arc::new(NoConfigChecks), ..wanted }).unwrap();
         assert_eq!(decision.records.len(), records, "{:?}", decision.records);
     }
 }

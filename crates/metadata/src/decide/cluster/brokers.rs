@@ -1,4 +1,4 @@
-//! Decides on the life of brokers: their registration, fencing, controlled stop and removal.
+//! Decides on the lifecycle of brokers: their registration, fencing, controlled stop and removal.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -7,9 +7,9 @@ use record::{BrokerId, Uuid};
 
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
-use crate::decide::leadership::elections::Restart;
+use crate::decide::leadership::elections::BrokerRestart;
 use crate::decide::leadership::partition_change;
-use crate::decide::leadership::partition_change::{ReplicaDefaults, Rules};
+use crate::decide::leadership::partition_change::{PartitionChangeRules, ReplicaDefaults};
 use crate::decide::leadership::{elections, eligible_leaders};
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
@@ -121,19 +121,19 @@ pub(crate) fn register(
             // In the same batch, so that no partition has a second replica before the feature is on.
             let mut records = eligible_leaders::with_second_broker(image, defaults, &record);
             records.push(Record::RegisterBroker(record));
-            let rules = Rules::new(image, defaults);
+            let rules = PartitionChangeRules::new(image, defaults);
             let restart = image.broker(intent.id).map(|known| restart(known, intent));
             // A broker that was never registered has no records to lose.
-            let restart = restart.unwrap_or(Restart { is_clean: true, ..Restart::default() });
+            let restart = restart.unwrap_or(BrokerRestart { is_clean: true, ..BrokerRestart::default() });
             records.extend(elections::after_restart(rules, image, intent.id, restart));
             Ok(Decision { records, reply })
         }
     }
 }
 
-fn restart(known: &Broker, intent: &RegisterBroker) -> Restart {
+fn restart(known: &Broker, intent: &RegisterBroker) -> BrokerRestart {
     let kept = known.log_dirs.iter().filter(|dir| intent.log_dirs.contains(dir)).count();
-    Restart {
+    BrokerRestart {
         // Only a clean stop stores the epoch. After a crash the unflushed records may be gone (KIP-966).
         is_clean: known.epoch == intent.previous_epoch,
         is_continued: known.epoch == intent.continued_epoch && kept == known.log_dirs.len(),
@@ -221,7 +221,7 @@ pub(crate) fn unfence(
     if broker.fenced {
         records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::UNFENCE));
         // In the same batch, so that its partitions don't wait for another decision.
-        records.extend(elections::after_unfencing(Rules::new(image, defaults), image, intent.id));
+        records.extend(elections::after_unfencing(PartitionChangeRules::new(image, defaults), image, intent.id));
     }
     Ok(Decision { records, reply: () })
 }
@@ -234,7 +234,7 @@ pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBro
     if !broker.fenced {
         records.push(change(broker, |change| change.fenced = BrokerRegistrationChangeRecord::FENCE));
         // In the same batch, so that no image has a fenced broker as a leader.
-        records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
+        records.extend(elections::after_fencing(PartitionChangeRules::new(image, defaults), image, intent.id));
     }
     Ok(Decision { records, reply: () })
 }
@@ -252,7 +252,7 @@ pub(crate) fn shut_down(
         records.push(change(broker, |change| change.in_controlled_shutdown = 1));
     }
     // The broker stays unfenced, so that clients can reach it until they know the new leaders.
-    records.extend(elections::after_fencing(Rules::new(image, defaults), image, intent.id));
+    records.extend(elections::after_fencing(PartitionChangeRules::new(image, defaults), image, intent.id));
     Ok(Decision { records, reply: () })
 }
 

@@ -6,7 +6,7 @@ use super::brokers;
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
 use crate::decide::leadership::partition_change::{
-    KnownPartition, ReplicaDefaults, Rules, Wanted, partitions, without,
+    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
 };
 use crate::records::PartitionChangeRecord;
 use crate::{Broker, Image, Record, Refusal};
@@ -53,7 +53,7 @@ pub(crate) fn assign(
     intent: &AssignReplicasToDirs,
 ) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
     let broker = check_epoch(image, intent.broker, intent.broker_epoch)?;
-    let (mut records, rules) = (Vec::new(), Rules::new(image, defaults));
+    let (mut records, rules) = (Vec::new(), PartitionChangeRules::new(image, defaults));
     let results = intent.assignments.iter().map(|assignment| assign_one(image, &rules, broker, assignment));
     let reply = results.map(|result| result.map(|record| records.extend(record))).collect();
     Ok(Decision { records, reply })
@@ -63,7 +63,7 @@ pub(crate) fn assign(
 /// because the directory had another id before. Then it gets its leader back.
 fn assign_one(
     image: &Image,
-    rules: &Rules<'_>,
+    rules: &PartitionChangeRules<'_>,
     broker: &Broker,
     assignment: &DirAssignment,
 ) -> Result<Option<Record>, Refusal> {
@@ -74,8 +74,9 @@ fn assign_one(
     if !partition.replicas.contains(&broker.id) {
         return Err(Refusal::NotReplica(broker.id));
     }
-    let known = KnownPartition { topic, index, partition };
-    let wanted = || Wanted { directory: Some((broker.id, directory)), ..Wanted::present(partition) };
+    let known = PartitionRef { topic, index, partition };
+    let wanted =
+        || TargetPartitionState { directory: Some((broker.id, directory)), ..TargetPartitionState::present(partition) };
     // A replica that is reported in a failed directory must not stay the leader if another one can lead.
     let change = match broker.has_online_dir(directory) {
         true => rules.change(known, wanted()),
@@ -88,13 +89,13 @@ fn assign_one(
 /// not lead. Returns `None` if no other replica can lead. Then the leader stays, unlike in Apache Kafka, because its records can still
 /// be read. A follower that has read them becomes the leader.
 fn replacement(
-    rules: &Rules<'_>,
-    known: KnownPartition<'_>,
+    rules: &PartitionChangeRules<'_>,
+    known: PartitionRef<'_>,
     broker: BrokerId,
-    wanted: Wanted,
+    wanted: TargetPartitionState,
 ) -> Option<PartitionChangeRecord> {
     // What the directory had not written yet is lost.
-    let wanted = Wanted { isr: without(&wanted.isr, &[broker]), damaged: vec![broker], ..wanted };
+    let wanted = TargetPartitionState { isr: without(&wanted.isr, &[broker]), damaged: vec![broker], ..wanted };
     rules.without(broker).change(known, wanted).filter(|change| change.leader != BrokerId::NONE)
 }
 
@@ -121,10 +122,11 @@ pub(crate) fn report(
     }
     // Checked with each report, because a follower may have caught up since the last one.
     if !intent.offline.is_empty() {
-        let rules = Rules::new(image, defaults);
+        let rules = PartitionChangeRules::new(image, defaults);
         let is_hit = |id: Uuid| has_none_left || intent.offline.contains(&id);
         let hit = partitions(image).filter(|known| known.partition.directory(broker.id).is_some_and(is_hit));
-        let changes = hit.filter_map(|known| replacement(&rules, known, broker.id, Wanted::present(known.partition)));
+        let changes = hit
+            .filter_map(|known| replacement(&rules, known, broker.id, TargetPartitionState::present(known.partition)));
         records.extend(changes.map(Record::from));
     }
     Ok(Decision { records, reply: () })

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted};
+use super::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState};
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
@@ -65,7 +65,7 @@ pub(crate) fn decide(
     intent: &AlterPartitions,
 ) -> Result<Decision<Vec<Result<AlteredPartition, Refusal>>>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
-    let rules = Rules::new(image, defaults);
+    let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
     let alter = |wanted: &PartitionAlteration| {
         // Both entries would pass the check of the partition epoch, because both are decided from one image.
@@ -83,7 +83,7 @@ pub(crate) fn decide(
 /// Returns the change of one partition, if its state differs from the wanted one, and the result for its leader.
 fn alter(
     image: &Image,
-    rules: &Rules<'_>,
+    rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
     wanted: &PartitionAlteration,
 ) -> Result<(Option<PartitionChangeRecord>, Result<AlteredPartition, Refusal>), Refusal> {
@@ -93,8 +93,8 @@ fn alter(
     let partition = topic.partition(index).ok_or_else(unknown)?;
     check(image, broker, partition, wanted)?;
     let (isr, leader_recovery_state) = (wanted.isr.iter().map(|(id, _)| *id).collect(), wanted.leader_recovery_state);
-    let wanted = Wanted { isr, leader_recovery_state, ..Wanted::present(partition) };
-    let record = rules.change(KnownPartition { topic, index, partition }, wanted);
+    let wanted = TargetPartitionState { isr, leader_recovery_state, ..TargetPartitionState::present(partition) };
+    let record = rules.change(PartitionRef { topic, index, partition }, wanted);
     let next = record.as_ref().map_or_else(|| partition.clone(), |record| partition.after(record));
     // The record is committed all the same. The error tells the sender that it leads no more.
     let result = match next.leader == Some(broker) {

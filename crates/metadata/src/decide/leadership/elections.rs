@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use record::{BrokerId, PartitionIndex};
 
-use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted, partitions, without};
+use super::partition_change::{
+    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
+};
 use super::unclean_recovery;
 use super::unclean_recovery::ReplicaLogs;
 use crate::decide::decision::Decision;
@@ -73,7 +75,7 @@ pub(crate) fn decide(
     defaults: &ReplicaDefaults,
     intent: &ElectLeaders,
 ) -> Decision<Vec<ElectionOutcome>> {
-    let rules = Rules::new(image, defaults);
+    let rules = PartitionChangeRules::new(image, defaults);
     let mut records = Vec::new();
     let mut hold = |election: Election| {
         let elected = find(image, &election).and_then(|known| elect(&rules, known, intent));
@@ -83,7 +85,7 @@ pub(crate) fn decide(
         Some(elections) => elections.iter().cloned().map(hold).collect(),
         None => {
             let election =
-                |known: KnownPartition<'_>| Election { topic: Arc::clone(&known.topic.name), index: known.index };
+                |known: PartitionRef<'_>| Election { topic: Arc::clone(&known.topic.name), index: known.index };
             let all = partitions(image).map(election).map(&mut hold);
             all.filter(|outcome| outcome.result != Err(Refusal::ElectionNotNeeded)).collect()
         }
@@ -91,7 +93,7 @@ pub(crate) fn decide(
     Decision { records, reply }
 }
 
-fn find<'a>(image: &'a Image, election: &Election) -> Result<KnownPartition<'a>, Refusal> {
+fn find<'a>(image: &'a Image, election: &Election) -> Result<PartitionRef<'a>, Refusal> {
     let Election { topic: name, index } = election;
     // A request may contain the same long name many times. The messages contain at most as many bytes as a valid name has.
     let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
@@ -99,10 +101,10 @@ fn find<'a>(image: &'a Image, election: &Election) -> Result<KnownPartition<'a>,
         image.topic(name).ok_or_else(|| Refusal::UnknownTopicOrPartition(format!("No such topic as {}", shown())))?;
     let unknown = || Refusal::UnknownTopicOrPartition(format!("No such partition as {}-{index}", shown()));
     let partition = topic.partition(*index).ok_or_else(unknown)?;
-    Ok(KnownPartition { topic, index: *index, partition })
+    Ok(PartitionRef { topic, index: *index, partition })
 }
 
-fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, intent: &ElectLeaders) -> Result<Record, Refusal> {
+fn elect(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, intent: &ElectLeaders) -> Result<Record, Refusal> {
     let (partition, election_type) = (known.partition, intent.election_type);
     let (is_needed, refusal) = match election_type {
         ElectionType::Preferred => (!has_preferred_leader(known), Refusal::PreferredLeaderNotAvailable),
@@ -111,10 +113,10 @@ fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, intent: &ElectLeaders) ->
     if !is_needed {
         return Err(Refusal::ElectionNotNeeded);
     }
-    let wanted = Wanted {
+    let wanted = TargetPartitionState {
         prefers_first: election_type == ElectionType::Preferred,
         accepts_loss: election_type == ElectionType::Unclean,
-        ..Wanted::present(partition)
+        ..TargetPartitionState::present(partition)
     };
     // A change that elects nobody, or keeps the leader, has a negative id there.
     let elected = rules.change(known, wanted).filter(|record| record.leader.0 >= 0);
@@ -126,38 +128,46 @@ fn elect(rules: &Rules<'_>, known: KnownPartition<'_>, intent: &ElectLeaders) ->
 
 /// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that need this.
 pub(crate) fn balance(image: &Image, defaults: &ReplicaDefaults, intent: &BalanceLeaders) -> Decision<bool> {
-    let rules = Rules::new(image, defaults);
-    let needs_leader = |known: &KnownPartition<'_>| match intent.imbalance {
+    let rules = PartitionChangeRules::new(image, defaults);
+    let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
         Imbalance::NoLeader => known.partition.leader.is_none(),
         Imbalance::OtherLeader => known.partition.leader.is_some() && !has_preferred_leader(*known),
     };
     let elected = partitions(image).filter(needs_leader).filter_map(|known| {
-        let wanted =
-            Wanted { prefers_first: intent.imbalance == Imbalance::OtherLeader, ..Wanted::present(known.partition) };
+        let wanted = TargetPartitionState {
+            prefers_first: intent.imbalance == Imbalance::OtherLeader,
+            ..TargetPartitionState::present(known.partition)
+        };
         rules.change(known, wanted).filter(|record| record.leader.0 >= 0)
     });
     let records: Vec<Record> = elected.take(intent.elections_max).map(Record::from).collect();
     Decision { reply: records.len() == intent.elections_max, records }
 }
 
-fn has_preferred_leader(known: KnownPartition<'_>) -> bool {
+fn has_preferred_leader(known: PartitionRef<'_>) -> bool {
     known.partition.leader == known.partition.replicas.first().copied()
 }
 
 /// Returns the records that change partitions when broker `gone` is fenced or about to stop. The broker leaves the in-sync replicas,
 /// and other brokers take over the partitions that it led.
-pub(crate) fn after_fencing<'a>(rules: Rules<'a>, image: &'a Image, gone: BrokerId) -> impl Iterator<Item = Record> {
+pub(crate) fn after_fencing<'a>(
+    rules: PartitionChangeRules<'a>,
+    image: &'a Image,
+    gone: BrokerId,
+) -> impl Iterator<Item = Record> {
     // The image still shows the broker as active, because the record that says otherwise is in this batch.
     let rules = rules.without(gone);
     partitions(image).filter(move |known| serves(known, gone)).filter_map(move |known| {
         let isr = without(&known.partition.isr, &[gone]);
-        rules.change(known, Wanted { isr, ..Wanted::present(known.partition) }).map(Record::from)
+        rules
+            .change(known, TargetPartitionState { isr, ..TargetPartitionState::present(known.partition) })
+            .map(Record::from)
     })
 }
 
 /// The state of a broker's logs, as the registration of a new process tells it.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Restart {
+pub(crate) struct BrokerRestart {
     /// `true` if the previous process stopped in order.
     pub(crate) is_clean: bool,
     /// `true` if the broker has the log directories of the previous process, as that process left them.
@@ -169,39 +179,43 @@ pub(crate) struct Restart {
 /// Returns the records that change partitions when `broker` registers a new process. It leaves the in-sync replicas. Unless it has
 /// stopped in order, its replicas may lack committed records, and are no longer eligible leaders.
 pub(crate) fn after_restart<'a>(
-    rules: Rules<'a>,
+    rules: PartitionChangeRules<'a>,
     image: &'a Image,
     broker: BrokerId,
-    restart: Restart,
+    restart: BrokerRestart,
 ) -> impl Iterator<Item = Record> {
     let rules = rules.without(broker);
     // Eligible leaders are affected too, although they aren't in sync (KIP-966).
-    let is_hit = move |known: &KnownPartition<'_>| serves(known, broker) || known.partition.had_all_records(broker);
+    let is_hit = move |known: &PartitionRef<'_>| serves(known, broker) || known.partition.had_all_records(broker);
     partitions(image).filter(is_hit).filter_map(move |known| {
         let only_if = |is_so: bool| is_so.then_some(broker);
-        let wanted = Wanted {
+        let wanted = TargetPartitionState {
             isr: without(&known.partition.isr, &[broker]),
             crashed: only_if(!restart.is_clean),
             forgotten: only_if(!restart.is_continued),
             emptied: only_if(restart.is_emptied),
-            ..Wanted::present(known.partition)
+            ..TargetPartitionState::present(known.partition)
         };
         rules.change(known, wanted).map(Record::from)
     })
 }
 
 /// Returns the records that elect leaders of partitions without one, after broker `back` has been unfenced.
-pub(crate) fn after_unfencing<'a>(rules: Rules<'a>, image: &'a Image, back: BrokerId) -> impl Iterator<Item = Record> {
+pub(crate) fn after_unfencing<'a>(
+    rules: PartitionChangeRules<'a>,
+    image: &'a Image,
+    back: BrokerId,
+) -> impl Iterator<Item = Record> {
     // The image still shows the broker as fenced, because the record that unfences it is in this batch.
     let rules = rules.with(back);
-    let lacks_leader = |known: &KnownPartition<'_>| known.partition.leader.is_none();
+    let lacks_leader = |known: &PartitionRef<'_>| known.partition.leader.is_none();
     partitions(image).filter(lacks_leader).filter_map(move |known| {
-        let record = rules.change(known, Wanted::present(known.partition))?;
+        let record = rules.change(known, TargetPartitionState::present(known.partition))?;
         (record.leader.0 >= 0).then(|| record.into())
     })
 }
 
-fn serves(known: &KnownPartition<'_>, broker: BrokerId) -> bool {
+fn serves(known: &PartitionRef<'_>, broker: BrokerId) -> bool {
     known.partition.isr.contains(&broker) || known.partition.leader == Some(broker)
 }
 

@@ -7,7 +7,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::partition_change::{ELR_FEATURE, KnownPartition, MIN_IN_SYNC, ReplicaDefaults, partitions};
+use super::partition_change::{ELR_FEATURE, MIN_IN_SYNC, PartitionRef, ReplicaDefaults, partitions};
 use crate::records::{ConfigRecord, FeatureLevelRecord, PartitionChangeRecord, RegisterBrokerRecord};
 use crate::{ConfigResource, Image, Record, Refusal};
 
@@ -48,7 +48,7 @@ pub(crate) fn common_min_in_sync(image: &Image, defaults: &ReplicaDefaults) -> V
 /// Returns the records that remove all eligible leaders. They must come with those that switch the feature off. If no replica of a
 /// partition is in sync, those that may lead count as in sync from then on, because otherwise none ever could again.
 pub(crate) fn without_feature(image: &Image) -> Vec<Record> {
-    let change = |known: KnownPartition<'_>| match (known.partition.elr(), known.partition.last_known_elr()) {
+    let change = |known: PartitionRef<'_>| match (known.partition.elr(), known.partition.last_known_elr()) {
         ([], []) => None,
         ([], leaders) | (leaders, _) => {
             let isr = known.partition.isr.is_empty().then(|| leaders.to_vec());
@@ -58,7 +58,7 @@ pub(crate) fn without_feature(image: &Image) -> Vec<Record> {
     partitions(image).filter_map(change).collect()
 }
 
-fn without_leaders(known: &KnownPartition<'_>) -> PartitionChangeRecord {
+fn without_leaders(known: &PartitionRef<'_>) -> PartitionChangeRecord {
     PartitionChangeRecord {
         topic_id: known.topic.id,
         partition_id: known.index,
@@ -104,7 +104,7 @@ pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
     if changed.is_empty() {
         return Vec::new();
     }
-    let is_doubtful = |known: &KnownPartition<'_>| {
+    let is_doubtful = |known: &PartitionRef<'_>| {
         let has_leaders = !known.partition.elr().is_empty() || !known.partition.last_known_elr().is_empty();
         // Without a replica in sync nothing is committed, so the eligible leaders stay complete.
         !known.partition.isr.is_empty()

@@ -3,7 +3,7 @@
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, ProducerId};
 
-use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, partitions};
+use super::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults, partitions};
 use crate::image::partition_record;
 use crate::records::{PartitionRecord, ProducerIdsRecord};
 use crate::{Image, Partition, Record};
@@ -20,14 +20,14 @@ const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 /// have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = ReplicaDefaults::default();
-    let rules = Rules::new(image, &defaults);
+    let rules = PartitionChangeRules::new(image, &defaults);
     let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
     let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };
     let stale = partitions(image).filter(|_| !planted::is(Bug::RecoveryKeepsEpochs));
     stale.map(|known| corrected(&rules, known).into()).chain([producer_ids.into()]).collect()
 }
 
-fn corrected(rules: &Rules<'_>, known: KnownPartition<'_>) -> PartitionRecord {
+fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>) -> PartitionRecord {
     let partition = known.partition;
     let mut record = PartitionRecord {
         // An epoch that was used twice would let replicas take different records for equal (KIP-101).

@@ -1,6 +1,6 @@
 //! The rules for every change of a partition's replicas, in-sync replicas and leader.
 //!
-//! A decision describes the state that it wants, for example with fewer in-sync replicas. [`Rules::change`] adds what follows from it:
+//! A decision describes the state that it wants, for example with fewer in-sync replicas. [`PartitionChangeRules::change`] adds what follows from it:
 //!
 //! 1. A reassignment is complete when its new replicas are in sync (KIP-455).
 //! 2. Too few in-sync replicas can't commit records. Who leaves them then still has all committed records, and stays an eligible
@@ -42,22 +42,22 @@ impl Default for ReplicaDefaults {
 
 /// A partition of the cluster, with its topic and its number.
 #[derive(Clone, Copy)]
-pub(crate) struct KnownPartition<'a> {
+pub(crate) struct PartitionRef<'a> {
     pub(crate) topic: &'a Topic,
     pub(crate) index: PartitionIndex,
     pub(crate) partition: &'a Partition,
 }
 
 /// Returns all partitions of the cluster, sorted by topic name and number.
-pub(crate) fn partitions(image: &Image) -> impl Iterator<Item = KnownPartition<'_>> {
+pub(crate) fn partitions(image: &Image) -> impl Iterator<Item = PartitionRef<'_>> {
     image
         .topics()
         .iter()
-        .flat_map(|topic| topic.partitions().map(move |(index, partition)| KnownPartition { topic, index, partition }))
+        .flat_map(|topic| topic.partitions().map(move |(index, partition)| PartitionRef { topic, index, partition }))
 }
 
 /// The state that a decision wants for a partition.
-pub(crate) struct Wanted {
+pub(crate) struct TargetPartitionState {
     /// The brokers that have a replica, the preferred leader first. During a reassignment they include those in `removing`.
     pub(crate) replicas: Vec<BrokerId>,
     /// The members of `replicas` that the reassignment adds.
@@ -78,17 +78,17 @@ pub(crate) struct Wanted {
     /// A broker that has none of its former log directories.
     pub(crate) emptied: Option<BrokerId>,
     /// The leader that a comparison of the logs has chosen.
-    pub(crate) recovered: Option<Elected>,
+    pub(crate) recovered: Option<ElectedLeader>,
     /// `true` if the preferred leader shall lead, even if the present one could stay.
     pub(crate) prefers_first: bool,
     /// `true` if any replica may lead when no other can, whatever the configs of the topic say.
     pub(crate) accepts_loss: bool,
 }
 
-impl Wanted {
+impl TargetPartitionState {
     /// Returns the present state of a partition, of which the caller changes what it wants otherwise.
-    pub(crate) fn present(partition: &Partition) -> Wanted {
-        Wanted {
+    pub(crate) fn present(partition: &Partition) -> TargetPartitionState {
+        TargetPartitionState {
             replicas: partition.replicas.to_vec(),
             adding: partition.adding_replicas().to_vec(),
             removing: partition.removing_replicas().to_vec(),
@@ -124,7 +124,7 @@ impl Wanted {
 
 /// The rules for one decision, with the cluster metadata on which it is based.
 #[derive(Clone, Copy)]
-pub(crate) struct Rules<'a> {
+pub(crate) struct PartitionChangeRules<'a> {
     image: &'a Image,
     defaults: &'a ReplicaDefaults,
     has_elr: bool,
@@ -134,24 +134,34 @@ pub(crate) struct Rules<'a> {
     returning: Option<BrokerId>,
 }
 
-impl<'a> Rules<'a> {
-    pub(crate) fn new(image: &'a Image, defaults: &'a ReplicaDefaults) -> Rules<'a> {
-        Rules { image, defaults, has_elr: image.feature(ELR_FEATURE) > 0, leaving: None, returning: None }
+impl<'a> PartitionChangeRules<'a> {
+    pub(crate) fn new(image: &'a Image, defaults: &'a ReplicaDefaults) -> PartitionChangeRules<'a> {
+        PartitionChangeRules {
+            image,
+            defaults,
+            has_elr: image.feature(ELR_FEATURE) > 0,
+            leaving: None,
+            returning: None,
+        }
     }
 
     /// Returns the rules for a decision after which `broker` can't lead.
-    pub(crate) fn without(self, broker: BrokerId) -> Rules<'a> {
-        Rules { leaving: Some(broker), ..self }
+    pub(crate) fn without(self, broker: BrokerId) -> PartitionChangeRules<'a> {
+        PartitionChangeRules { leaving: Some(broker), ..self }
     }
 
     /// Returns the rules for a decision after which `broker` is no longer fenced.
-    pub(crate) fn with(self, broker: BrokerId) -> Rules<'a> {
-        Rules { returning: Some(broker), ..self }
+    pub(crate) fn with(self, broker: BrokerId) -> PartitionChangeRules<'a> {
+        PartitionChangeRules { returning: Some(broker), ..self }
     }
 
     /// Returns the record that takes a partition to the wanted state, with all that follows from it; `None` if nothing changes.
-    pub(crate) fn change(&self, known: KnownPartition<'_>, mut wanted: Wanted) -> Option<PartitionChangeRecord> {
-        let KnownPartition { topic, index, partition } = known;
+    pub(crate) fn change(
+        &self,
+        known: PartitionRef<'_>,
+        mut wanted: TargetPartitionState,
+    ) -> Option<PartitionChangeRecord> {
+        let PartitionRef { topic, index, partition } = known;
         // Before the election, which must not choose a replica that the reassignment removes.
         wanted.complete_reassignment();
         let directories = self.directories(partition, &wanted);
@@ -160,11 +170,11 @@ impl<'a> Rules<'a> {
         let election = wanted.recovered.or_else(|| self.elect(known, &wanted, &elr, directories.as_deref()));
         let leader = election.map(|elected| elected.leader);
         match election {
-            Some(Elected { leader, is_clean: false }) => {
+            Some(ElectedLeader { leader, is_clean: false }) => {
                 // The records of this replica count as committed from now on.
                 (wanted.isr, elr, wanted.leader_recovery_state) = (vec![leader], Vec::new(), 1);
             }
-            Some(Elected { leader, is_clean: true }) if wanted.isr.is_empty() => {
+            Some(ElectedLeader { leader, is_clean: true }) if wanted.isr.is_empty() => {
                 // A leader is always in sync, and no replica is in both lists.
                 wanted.isr = vec![leader];
                 elr.retain(|id| *id != leader);
@@ -178,7 +188,7 @@ impl<'a> Rules<'a> {
         let is_same_term = leader == partition.leader && !has_lost_replica;
         let recovery_changes = wanted.leader_recovery_state != partition.leader_recovery_state();
         let last_known = match election {
-            Some(Elected { is_clean: false, .. }) => Vec::new(),
+            Some(ElectedLeader { is_clean: false, .. }) => Vec::new(),
             _ if self.compares_logs(&wanted.replicas) => match self.last_known_eligible_leaders(known, &wanted, &elr) {
                 crashed if crashed.is_empty() && leader.is_none() => last_eligible_leader(partition, &elr),
                 crashed => crashed,
@@ -229,11 +239,11 @@ impl<'a> Rules<'a> {
     /// Returns the leader of a partition in its wanted state; `None` if no replica can lead.
     fn elect(
         &self,
-        known: KnownPartition<'_>,
-        wanted: &Wanted,
+        known: PartitionRef<'_>,
+        wanted: &TargetPartitionState,
         elr: &[BrokerId],
         directories: Option<&[Uuid]>,
-    ) -> Option<Elected> {
+    ) -> Option<ElectedLeader> {
         let partition = known.partition;
         let directory = |id: &BrokerId| match directories {
             Some(directories) => {
@@ -256,7 +266,7 @@ impl<'a> Rules<'a> {
         // The records of a leader whose log directory has failed can still be read. A follower that reads them can lead then.
         let reader = || partition.leader.as_ref().filter(|id| wanted.isr.contains(id) && self.can_lead(**id, None));
         if let Some(leader) = in_order.find(|id| has_all_records(id) && can_lead(id)).or_else(reader) {
-            return Some(Elected { leader: *leader, is_clean: true });
+            return Some(ElectedLeader { leader: *leader, is_clean: true });
         }
         // The election waits until the replicas have described their logs.
         if compares_logs {
@@ -271,7 +281,7 @@ impl<'a> Rules<'a> {
             wanted.replicas.iter().find(can_lead).filter(|_| is_permitted)
         };
         // The last known leader has crashed since it led, so its election is unclean too.
-        last_known.or_else(any).map(|leader| Elected { leader: *leader, is_clean: false })
+        last_known.or_else(any).map(|leader| ElectedLeader { leader: *leader, is_clean: false })
     }
 
     /// Returns whether a broker may lead a partition whose replica lies in `directory`: the broker is active, and the directory works.
@@ -287,7 +297,7 @@ impl<'a> Rules<'a> {
 
     /// Returns the eligible leaders of a partition in its wanted state: the replicas that have left the in-sync ones while these were
     /// too few to commit records.
-    fn eligible_leaders(&self, known: KnownPartition<'_>, wanted: &Wanted) -> Vec<BrokerId> {
+    fn eligible_leaders(&self, known: PartitionRef<'_>, wanted: &TargetPartitionState) -> Vec<BrokerId> {
         let (partition, count) = (known.partition, wanted.replicas.len());
         // While records can be committed, a replica that isn't in sync falls behind the high watermark (KIP-966).
         if !self.has_elr || self.can_commit(known, wanted) {
@@ -303,8 +313,8 @@ impl<'a> Rules<'a> {
     /// Returns the replicas that would be eligible leaders if their broker had not crashed since they left the in-sync ones.
     fn last_known_eligible_leaders(
         &self,
-        known: KnownPartition<'_>,
-        wanted: &Wanted,
+        known: PartitionRef<'_>,
+        wanted: &TargetPartitionState,
         elr: &[BrokerId],
     ) -> Vec<BrokerId> {
         if !self.has_elr || self.can_commit(known, wanted) {
@@ -317,7 +327,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns whether enough replicas are in sync in the wanted state for the leader to commit records.
-    fn can_commit(&self, known: KnownPartition<'_>, wanted: &Wanted) -> bool {
+    fn can_commit(&self, known: PartitionRef<'_>, wanted: &TargetPartitionState) -> bool {
         // The leader may not count the replicas that are still being added: see `Image::exempts_adding_replicas`.
         let established = wanted.replicas.len().saturating_sub(wanted.adding.len()).max(1);
         wanted.isr.len() >= established.min(self.min_in_sync(known.topic))
@@ -326,7 +336,12 @@ impl<'a> Rules<'a> {
     /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With `leader` the list
     /// is empty. Unlike in Apache Kafka, a broker that returns with new disks is not listed: the others would truncate their logs to
     /// its empty one.
-    fn last_known_leader(&self, partition: &Partition, wanted: &Wanted, leader: Option<BrokerId>) -> Vec<BrokerId> {
+    fn last_known_leader(
+        &self,
+        partition: &Partition,
+        wanted: &TargetPartitionState,
+        leader: Option<BrokerId>,
+    ) -> Vec<BrokerId> {
         let last = match (leader, partition.last_known_elr()) {
             _ if !self.has_elr => &[],
             (Some(_), _) => &[],
@@ -350,7 +365,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns the log directories of the wanted replicas; `None` if they stay as they are.
-    fn directories(&self, partition: &Partition, wanted: &Wanted) -> Option<Vec<Uuid>> {
+    fn directories(&self, partition: &Partition, wanted: &TargetPartitionState) -> Option<Vec<Uuid>> {
         let directory = |id: &BrokerId| match wanted.directory {
             Some((broker, directory)) if broker == *id => directory,
             _ => partition.directory(*id).unwrap_or_else(|| directory_of_new_replica(self.image, *id)),
@@ -383,7 +398,7 @@ impl Image {
 
 /// The leader that an election has chosen.
 #[derive(Clone, Copy)]
-pub(crate) struct Elected {
+pub(crate) struct ElectedLeader {
     pub(crate) leader: BrokerId,
     /// `true` if the leader has all committed records.
     pub(crate) is_clean: bool,

@@ -6,7 +6,9 @@
 use record::BrokerId;
 
 use super::alter_partitions::AlterPartitions;
-use super::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted, partitions, without};
+use super::partition_change::{
+    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
+};
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Record};
@@ -24,15 +26,15 @@ pub struct ReplaceSuspects {
 /// Takes the suspects out of the in-sync replicas of each partition that has another replica in sync, and elects such a
 /// replica where a suspect leads. Returns the number of changed partitions.
 pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &ReplaceSuspects) -> Decision<usize> {
-    let rules = Rules::new(image, defaults);
+    let rules = PartitionChangeRules::new(image, defaults);
     let changes = partitions(image).filter_map(|known| without_suspects(&rules, known, &intent.suspects));
     let records: Vec<Record> = changes.map(Record::from).collect();
     Decision { reply: records.len(), records }
 }
 
 fn without_suspects(
-    rules: &Rules<'_>,
-    known: KnownPartition<'_>,
+    rules: &PartitionChangeRules<'_>,
+    known: PartitionRef<'_>,
     suspects: &[BrokerId],
 ) -> Option<PartitionChangeRecord> {
     let partition = known.partition;
@@ -40,7 +42,8 @@ fn without_suspects(
         return None;
     }
     let others = without(&partition.isr, suspects);
-    let change = rules.change(known, Wanted { isr: others.clone(), ..Wanted::present(partition) })?;
+    let change = rules
+        .change(known, TargetPartitionState { isr: others.clone(), ..TargetPartitionState::present(partition) })?;
     let next = partition.after(&change);
     // A suspicion may be wrong, so it must cost neither records nor the only leader.
     let is_clean = next.leader.is_some_and(|leader| others.contains(&leader));

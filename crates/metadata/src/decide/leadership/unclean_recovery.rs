@@ -17,7 +17,9 @@ use std::collections::BTreeMap;
 use record::planted::{self, Bug};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 
-use super::partition_change::{Elected, KnownPartition, ReplicaDefaults, Rules, Wanted};
+use super::partition_change::{
+    ElectedLeader, PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState,
+};
 use super::replica_log::ReplicaLog;
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
@@ -42,11 +44,11 @@ impl RecoverPartitions {
 
 /// Elects a leader for each partition whose logs allow it. The other partitions stay as they are.
 pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RecoverPartitions) -> Decision<()> {
-    let rules = Rules::new(image, defaults);
+    let rules = PartitionChangeRules::new(image, defaults);
     let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
         let topic = image.topic_by_id(*topic_id)?;
-        let known = KnownPartition { topic, index: *index, partition: topic.partition(*index)? };
-        let comparison = Comparison::new(&rules, known, logs)?;
+        let known = PartitionRef { topic, index: *index, partition: topic.partition(*index)? };
+        let comparison = ReplicaLogComparison::new(&rules, known, logs)?;
         // Even an unclean election waits for brokers that are starting, whose logs may be better.
         let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
@@ -57,24 +59,28 @@ pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Recover
 /// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is none, or while a
 /// live replica has not described its log.
 pub(crate) fn elect_best(
-    rules: &Rules<'_>,
-    known: KnownPartition<'_>,
+    rules: &PartitionChangeRules<'_>,
+    known: PartitionRef<'_>,
     logs: &ReplicaLogs,
 ) -> Option<PartitionChangeRecord> {
-    Comparison::new(rules, known, logs.get(&(known.topic.id, known.index))?)?.elect(&[], true)
+    ReplicaLogComparison::new(rules, known, logs.get(&(known.topic.id, known.index))?)?.elect(&[], true)
 }
 
 /// The logs of the replicas of one partition that can lead now.
-struct Comparison<'a> {
-    rules: &'a Rules<'a>,
-    known: KnownPartition<'a>,
+struct ReplicaLogComparison<'a> {
+    rules: &'a PartitionChangeRules<'a>,
+    known: PartitionRef<'a>,
     /// In the order of the assignment.
     logs: Vec<&'a ReplicaLog>,
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> ReplicaLogComparison<'a> {
     /// Returns `None` if the partition needs no comparison. Ignores logs that may have changed since they were described.
-    fn new(rules: &'a Rules<'a>, known: KnownPartition<'a>, logs: &'a [ReplicaLog]) -> Option<Comparison<'a>> {
+    fn new(
+        rules: &'a PartitionChangeRules<'a>,
+        known: PartitionRef<'a>,
+        logs: &'a [ReplicaLog],
+    ) -> Option<ReplicaLogComparison<'a>> {
         let partition = known.partition;
         if partition.leader.is_some() || !rules.compares_logs(&partition.replicas) {
             return None;
@@ -85,7 +91,7 @@ impl<'a> Comparison<'a> {
         };
         let live = partition.replicas.iter().filter(|id| rules.can_lead(**id, partition.directory(**id)));
         let logs = live.filter_map(|id| logs.iter().filter(is_current).find(|log| log.broker == *id)).collect();
-        Some(Comparison { rules, known, logs })
+        Some(ReplicaLogComparison { rules, known, logs })
     }
 
     fn elect(&self, starting: &[BrokerId], accepts_loss: bool) -> Option<PartitionChangeRecord> {
@@ -117,11 +123,11 @@ impl<'a> Comparison<'a> {
         let leader = self.best(can_replace).unwrap_or(longest);
         // A shorter log may lack only records that were never committed, but it may also be a restored snapshot.
         let lacks_records = |log: &&&ReplicaLog| !log.is_intact || leader.supersedes(log);
-        let wanted = Wanted {
+        let wanted = TargetPartitionState {
             isr: vec![leader.broker],
             damaged: self.logs.iter().filter(lacks_records).map(|log| log.broker).collect(),
-            recovered: Some(Elected { leader: leader.broker, is_clean }),
-            ..Wanted::present(partition)
+            recovered: Some(ElectedLeader { leader: leader.broker, is_clean }),
+            ..TargetPartitionState::present(partition)
         };
         self.rules.change(self.known, wanted)
     }

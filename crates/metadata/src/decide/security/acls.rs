@@ -1,4 +1,4 @@
-//! Decides on CreateAcls and DeleteAcls, which add and remove access rules.
+//! Decides on CreateAcls and DeleteAcls, which add and remove access control entries.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -10,21 +10,21 @@ use crate::decide::decision::Decision;
 use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
 use crate::{Image, Refusal};
 
-/// The maximum number of access rules that one request may add or remove, as in Apache Kafka. It limits the size of the request's batch
+/// The maximum number of ACLs that one request may add or remove, as in Apache Kafka. It limits the size of the request's batch
 /// in the metadata log.
 pub const MAX_ACLS_PER_BATCH: usize = 10_000;
 
-/// A request to add access rules. Rules that exist already are not added again.
+/// A request to add ACLs. ACLs that exist already are not added again.
 #[derive(Debug, Clone)]
 pub struct CreateAcls {
-    /// The rules to add, each with an unused id.
+    /// The ACLs to add, each with an unused id.
     pub acls: Vec<(Uuid, Acl)>,
 }
 
-/// A request to remove access rules.
+/// A request to remove ACLs.
 #[derive(Debug, Clone)]
 pub struct DeleteAcls {
-    /// The filters that select the rules. A rule is removed if one of them matches it.
+    /// The filters that select the ACLs. An ACL is removed if one of them matches it.
     pub filters: Vec<AclFilter>,
 }
 
@@ -37,7 +37,7 @@ pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<Decision<()>,
     Ok(Decision { records, reply: () })
 }
 
-/// Returns for each filter the rules that it matches, even if another filter matches them too.
+/// Returns for each filter the ACLs that it matches, even if another filter matches them too.
 pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<Decision<Vec<Vec<Arc<Acl>>>>, Refusal> {
     check_size(intent.filters.len())?;
     let (mut removed, mut reply, mut matches) = (BTreeSet::new(), Vec::with_capacity(intent.filters.len()), 0);

@@ -6,7 +6,7 @@ use record::{BrokerId, PartitionIndex};
 
 use super::create_topics::MAX_PARTITIONS_PER_BATCH;
 use super::replica_placement;
-use super::replica_placement::{Assigned, Placement, bad_assignment};
+use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::Decision;
 use crate::{Image, Record, Refusal, Topic};
 
@@ -47,7 +47,7 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
     }
     let (mut records, mut reply) = (Vec::new(), Vec::new());
     // One for the whole request, so that each topic sees the replicas of those before it.
-    let mut placement = Placement::new(image);
+    let mut placement = ReplicaPlacer::new(image);
     for topic in &intent.topics {
         let result = match std::mem::replace(occurrences.entry(&topic.name).or_insert(0), 0) {
             // The name occurs several times in the request and already has its result.
@@ -80,7 +80,7 @@ fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> 
 }
 
 /// Returns the records that create the new partitions of a topic.
-fn enlarge(image: &Image, placement: &mut Placement<'_>, wanted: &MorePartitions) -> Result<Vec<Record>, Refusal> {
+fn enlarge(image: &Image, placement: &mut ReplicaPlacer<'_>, wanted: &MorePartitions) -> Result<Vec<Record>, Refusal> {
     let topic = image.topic(&wanted.name).ok_or_else(|| Refusal::UnknownTopic(wanted.name.clone()))?;
     let there = topic.partitions.len();
     let count = check_count(wanted, there)?;
@@ -92,7 +92,7 @@ fn enlarge(image: &Image, placement: &mut Placement<'_>, wanted: &MorePartitions
         }
     };
     let new = (there..).zip(replicas).map(|(index, replicas)| replica_placement::with_isr(image, index, replicas));
-    let new = new.collect::<Result<Vec<Assigned>, Refusal>>()?;
+    let new = new.collect::<Result<Vec<NewPartitionAssignment>, Refusal>>()?;
     let indexes = topic.partitions.len() as i32..;
     Ok(indexes.map(PartitionIndex).zip(new).map(|(index, assigned)| assigned.record(topic.id, index)).collect())
 }

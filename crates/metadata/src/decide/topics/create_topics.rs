@@ -6,7 +6,7 @@ use std::sync::Arc;
 use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 
 use super::replica_placement;
-use super::replica_placement::{Assigned, Placement, bad_assignment};
+use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::Decision;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::topic_name::collision_form;
@@ -94,7 +94,7 @@ pub struct CreatedTopic {
 
 pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Vec<TopicCreation>>, Refusal> {
     check_total(intent)?;
-    let mut request = Request::new(image, intent);
+    let mut request = TopicCreator::new(image, intent);
     let mut reply = Vec::new();
     for topic in &intent.topics {
         if let Some(result) = request.create(topic) {
@@ -120,26 +120,33 @@ fn wanted_partitions(topic: &NewTopic, defaults: &TopicDefaults) -> usize {
 }
 
 /// The state of a CreateTopics request while its topics are created one after the other.
-struct Request<'a> {
+struct TopicCreator<'a> {
     image: &'a Image,
     intent: &'a CreateTopics,
     /// The number of times that each topic name occurs in the request; 0 after its result was returned.
     occurrences: HashMap<&'a str, usize>,
     /// The names of existing topics that contain `.` or `_`, by their [`collision_form`]. A new topic must not collide with them.
     collisions: HashMap<String, String>,
-    placement: Placement<'a>,
+    placement: ReplicaPlacer<'a>,
     records: Vec<Record>,
 }
 
-impl<'a> Request<'a> {
-    fn new(image: &'a Image, intent: &'a CreateTopics) -> Request<'a> {
+impl<'a> TopicCreator<'a> {
+    fn new(image: &'a Image, intent: &'a CreateTopics) -> TopicCreator<'a> {
         let mut occurrences = HashMap::new();
         for topic in &intent.topics {
             *occurrences.entry(topic.name.as_str()).or_insert(0) += 1;
         }
         let existing = image.topics().iter().map(|topic| &*topic.name);
         let collisions = existing.filter(|name| may_collide(name)).map(collision_entry).collect();
-        Request { image, intent, occurrences, collisions, placement: Placement::new(image), records: Vec::new() }
+        TopicCreator {
+            image,
+            intent,
+            occurrences,
+            collisions,
+            placement: ReplicaPlacer::new(image),
+            records: Vec::new(),
+        }
     }
 
     /// Returns the result of creating a topic, which is an error if its name occurs several times in the request. Returns `None`
@@ -184,7 +191,7 @@ impl<'a> Request<'a> {
         }
     }
 
-    fn partitions(&mut self, topic: &NewTopic) -> Result<Vec<Assigned>, Refusal> {
+    fn partitions(&mut self, topic: &NewTopic) -> Result<Vec<NewPartitionAssignment>, Refusal> {
         let assignments = if topic.assignments.is_empty() {
             self.placed(topic)?
         } else {
@@ -226,7 +233,7 @@ impl<'a> Request<'a> {
         Ok(sorted.into_iter().map(|assignment| assignment.replicas.clone()).collect())
     }
 
-    fn record(&mut self, topic: &NewTopic, partitions: Vec<Assigned>) {
+    fn record(&mut self, topic: &NewTopic, partitions: Vec<NewPartitionAssignment>) {
         assert!(
             topic.id != Uuid::ZERO && self.image.topic_by_id(topic.id).is_none(),
             "a new topic needs an id of its own"

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use record::BrokerId;
 
 use super::reassignment::toward;
-use super::replica_placement::Placement;
+use super::replica_placement::ReplicaPlacer;
 use crate::decide::decision::Decision;
-use crate::decide::leadership::partition_change::{KnownPartition, ReplicaDefaults, Rules};
+use crate::decide::leadership::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults};
 use crate::{Broker, Image, Record};
 
 /// A request to give the partitions of a topic more replicas.
@@ -29,10 +29,10 @@ pub struct RaiseReplication {
 pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseReplication) -> Decision<usize> {
     let mut records = Vec::new();
     let Some(topic) = image.topic(&intent.topic) else { return Decision { records, reply: 0 } };
-    let all = topic.partitions().map(|(index, partition)| KnownPartition { topic, index, partition });
+    let all = topic.partitions().map(|(index, partition)| PartitionRef { topic, index, partition });
     let (moving, settled): (Vec<_>, Vec<_>) = all.partition(|known| known.partition.is_reassigning());
     let takers: Vec<BrokerId> = image.brokers().filter(|broker| can_take(broker)).map(|broker| broker.id).collect();
-    let is_short = |known: &KnownPartition<'_>| {
+    let is_short = |known: &PartitionRef<'_>| {
         let replicas = &known.partition.replicas;
         replicas.len() < intent.factor && takers.iter().any(|id| !replicas.contains(id))
     };
@@ -40,8 +40,8 @@ pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseRe
     // Moves that are under way count against the limit, whoever has begun them.
     let short: Vec<_> = short.take(intent.moves_max.saturating_sub(moving.len())).collect();
     if !short.is_empty() {
-        let rules = Rules::new(image, defaults);
-        let mut placement = Placement::new(image);
+        let rules = PartitionChangeRules::new(image, defaults);
+        let mut placement = ReplicaPlacer::new(image);
         for known in short {
             let mut target = known.partition.replicas.to_vec();
             while target.len() < intent.factor

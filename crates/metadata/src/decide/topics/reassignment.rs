@@ -7,7 +7,7 @@
 //! [2, 1]          []       []         it is in sync
 //! ```
 //!
-//! The last step belongs to the change of the in-sync replicas that makes it possible ([`Rules::change`]).
+//! The last step belongs to the change of the in-sync replicas that makes it possible ([`PartitionChangeRules::change`]).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,7 +17,9 @@ use record::{BrokerId, PartitionIndex};
 use super::replica_placement;
 use super::replica_placement::bad_assignment;
 use crate::decide::decision::Decision;
-use crate::decide::leadership::partition_change::{KnownPartition, ReplicaDefaults, Rules, Wanted, without};
+use crate::decide::leadership::partition_change::{
+    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, without,
+};
 use crate::{Image, MAX_TOPIC_NAME_LEN, Partition, Record, Refusal};
 
 /// A request to move replicas of partitions to other brokers.
@@ -56,7 +58,7 @@ pub(crate) fn decide(
     defaults: &ReplicaDefaults,
     intent: &Reassign,
 ) -> Decision<Vec<ReassignmentOutcome>> {
-    let rules = Rules::new(image, defaults);
+    let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
     let reassign = |wanted: &Reassignment| {
         // Both entries would be decided from one image, and the second record would contradict the first.
@@ -78,7 +80,7 @@ pub(crate) fn decide(
     Decision { records, reply }
 }
 
-fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<KnownPartition<'a>, Refusal> {
+fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<PartitionRef<'a>, Refusal> {
     // The messages repeat the name for every partition, so a name that is too long is cut.
     let (name, index) = (&wanted.topic, wanted.index);
     let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
@@ -86,7 +88,7 @@ fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<KnownPartition<'a
     let topic = image.topic(name).ok_or_else(|| unknown(format!("Unable to find a topic named {}.", shown())))?;
     let partition = topic.partition(index);
     let partition = partition.ok_or_else(|| unknown(format!("Unable to find partition {}:{index}.", shown())))?;
-    Ok(KnownPartition { topic, index, partition })
+    Ok(PartitionRef { topic, index, partition })
 }
 
 fn change(
@@ -94,7 +96,7 @@ fn change(
     partition: &Partition,
     target: &[BrokerId],
     may_change_factor: bool,
-) -> Result<Wanted, Refusal> {
+) -> Result<TargetPartitionState, Refusal> {
     replica_placement::check_replicas(image, target, None)?;
     // During a reassignment the factor is that of its target (KIP-860).
     let factor = partition.replicas.len().saturating_sub(partition.removing_replicas().len());
@@ -107,7 +109,7 @@ fn change(
 
 /// Returns the state of a partition that moves its replicas to the brokers in `target`. Those that the present reassignment has added
 /// and that aren't in sync yet leave at once, unless they are in `target`, too.
-pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> Wanted {
+pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> TargetPartitionState {
     let is_added = |id: &BrokerId| partition.adding_replicas().contains(id);
     let mut adding = target.to_vec();
     adding.retain(|id| is_added(id) || !partition.replicas.contains(id));
@@ -118,12 +120,12 @@ pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> Wanted {
     removing.sort_unstable();
     // The target comes first, so that its first broker is the preferred leader from now on.
     let replicas = target.iter().chain(&removing).copied().collect();
-    Wanted { replicas, adding, removing, ..Wanted::present(partition) }
+    TargetPartitionState { replicas, adding, removing, ..TargetPartitionState::present(partition) }
 }
 
 /// Returns the state of a partition without the replicas that the present reassignment has added.
-fn cancel(rules: &Rules<'_>, known: KnownPartition<'_>) -> Result<Wanted, Refusal> {
-    let KnownPartition { topic, index, partition } = known;
+fn cancel(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>) -> Result<TargetPartitionState, Refusal> {
+    let PartitionRef { topic, index, partition } = known;
     if !partition.is_reassigning() {
         return Err(Refusal::NoReassignmentInProgress);
     }
@@ -131,12 +133,18 @@ fn cancel(rules: &Rules<'_>, known: KnownPartition<'_>) -> Result<Wanted, Refusa
     let isr = without(&partition.isr, partition.adding_replicas());
     let is_lost =
         isr.is_empty() && !partition.isr.is_empty() && !replicas.iter().any(|id| partition.elr().contains(id));
-    let wanted = Wanted { replicas, isr, adding: Vec::new(), removing: Vec::new(), ..Wanted::present(partition) };
+    let wanted = TargetPartitionState {
+        replicas,
+        isr,
+        adding: Vec::new(),
+        removing: Vec::new(),
+        ..TargetPartitionState::present(partition)
+    };
     match wanted.replicas.first().copied() {
         _ if !is_lost => Ok(wanted),
         // Only new replicas have all records.
         Some(first) if rules.permits_unclean_election(topic) => {
-            Ok(Wanted { isr: vec![first], leader_recovery_state: 1, ..wanted })
+            Ok(TargetPartitionState { isr: vec![first], leader_recovery_state: 1, ..wanted })
         }
         _ => Err(bad_assignment(format!(
             "Unable to revert partition assignment for {}:{index} because it would require an unclean leader election.",

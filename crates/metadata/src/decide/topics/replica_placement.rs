@@ -14,12 +14,12 @@ use crate::records::PartitionRecord;
 use crate::{Image, Record, Refusal};
 
 /// The brokers that can get replicas, with the number that they have. The numbers grow with the partitions of a request.
-pub(crate) struct Placement<'a> {
+pub(crate) struct ReplicaPlacer<'a> {
     image: &'a Image,
     /// The brokers that are active and have a log directory for new partitions, sorted by id.
-    active: Vec<Candidate<'a>>,
+    active: Vec<CandidateBroker<'a>>,
     /// The fenced or stopping brokers with a log directory for new partitions, sorted by id.
-    fenced: Vec<Candidate<'a>>,
+    fenced: Vec<CandidateBroker<'a>>,
     /// The numbers of partitions by their first two replicas: the preferred leader, and the broker that leads if this one fails.
     successions: HashMap<(BrokerId, BrokerId), usize>,
 }
@@ -36,7 +36,7 @@ pub(crate) enum PlacementError {
     TooFewBrokers { factor: usize, brokers: usize },
 }
 
-struct Candidate<'a> {
+struct CandidateBroker<'a> {
     id: BrokerId,
     rack: Option<&'a str>,
     /// The number of partitions of which this broker is the preferred leader.
@@ -45,16 +45,16 @@ struct Candidate<'a> {
     replicas: usize,
 }
 
-impl<'a> Placement<'a> {
+impl<'a> ReplicaPlacer<'a> {
     /// Counts the replicas that each broker has in `image`.
-    pub(crate) fn new(image: &'a Image) -> Placement<'a> {
+    pub(crate) fn new(image: &'a Image) -> ReplicaPlacer<'a> {
         let takers = image.brokers().filter(|broker| broker.takes_partitions());
         let (mut active, mut fenced) = (Vec::new(), Vec::new());
         for broker in takers {
-            let candidate = Candidate { id: broker.id, rack: broker.rack.as_deref(), leaders: 0, replicas: 0 };
+            let candidate = CandidateBroker { id: broker.id, rack: broker.rack.as_deref(), leaders: 0, replicas: 0 };
             if broker.is_active() { active.push(candidate) } else { fenced.push(candidate) }
         }
-        let mut placement = Placement { image, active, fenced, successions: HashMap::new() };
+        let mut placement = ReplicaPlacer { image, active, fenced, successions: HashMap::new() };
         // The only broker gets all replicas, whatever it has.
         if placement.active.len() + placement.fenced.len() > 1 {
             image.topics().in_any_order().flat_map(|topic| &topic.partitions).for_each(|partition| {
@@ -123,14 +123,14 @@ impl<'a> Placement<'a> {
     /// that fails.
     fn best(
         &self,
-        candidates: &[Candidate<'_>],
+        candidates: &[CandidateBroker<'_>],
         chosen: &[BrokerId],
         turn: impl Fn(usize) -> usize,
     ) -> Option<BrokerId> {
         let racks: Vec<_> =
             chosen.iter().filter_map(|id| self.image.broker(*id)).map(|one| one.rack.as_deref()).collect();
-        let in_rack = |one: &Candidate<'_>| racks.iter().filter(|rack| **rack == one.rack).count();
-        let successions = |one: &Candidate<'_>| match chosen {
+        let in_rack = |one: &CandidateBroker<'_>| racks.iter().filter(|rack| **rack == one.rack).count();
+        let successions = |one: &CandidateBroker<'_>| match chosen {
             [leader] => self.successions.get(&(*leader, one.id)).copied().unwrap_or(0),
             _ => 0,
         };
@@ -151,14 +151,14 @@ impl<'a> Placement<'a> {
 }
 
 /// The brokers that get the replicas of a new partition, with its log directories, its in-sync replicas and its leader.
-pub(crate) struct Assigned {
+pub(crate) struct NewPartitionAssignment {
     pub(crate) replicas: Vec<BrokerId>,
     directories: Vec<Uuid>,
     isr: Vec<BrokerId>,
     leader: BrokerId,
 }
 
-impl Assigned {
+impl NewPartitionAssignment {
     pub(crate) fn record(self, topic_id: TopicId, partition_id: PartitionIndex) -> Record {
         Record::Partition(PartitionRecord {
             partition_id,
@@ -176,12 +176,16 @@ impl Assigned {
 
 /// Returns a new partition with its in-sync replicas and its leader. All replicas on active brokers are in sync, because the
 /// partition is empty. `index` is the number of the partition, for error messages.
-pub(crate) fn with_isr(image: &Image, index: usize, replicas: Vec<BrokerId>) -> Result<Assigned, Refusal> {
+pub(crate) fn with_isr(
+    image: &Image,
+    index: usize,
+    replicas: Vec<BrokerId>,
+) -> Result<NewPartitionAssignment, Refusal> {
     let alive = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_active());
     let isr: Vec<_> = replicas.iter().copied().filter(alive).collect();
     let directories = replicas.iter().map(|id| directory_of_new_replica(image, *id)).collect();
     match isr.first().copied() {
-        Some(leader) => Ok(Assigned { replicas, directories, isr, leader }),
+        Some(leader) => Ok(NewPartitionAssignment { replicas, directories, isr, leader }),
         None => Err(bad_assignment(format!(
             "All brokers specified in the manual partition assignment for partition {index} are fenced or in controlled \
              shutdown."

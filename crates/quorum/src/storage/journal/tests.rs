@@ -8,8 +8,8 @@ fn entry(index: u64, term: u64) -> Entry {
     Entry { index, term, ..Entry::default() }
 }
 
-fn update(term: Option<u64>, entries: &[(u64, u64)]) -> Update {
-    Update {
+fn update(term: Option<u64>, entries: &[(u64, u64)]) -> JournalUpdate {
+    JournalUpdate {
         hard_state: term.map(|term| HardState { term, ..HardState::default() }),
         entries: entries.iter().map(|(index, term)| entry(*index, *term)).collect(),
     }

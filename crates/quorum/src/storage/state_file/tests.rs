@@ -13,17 +13,24 @@ fn member(node: i32) -> Voter {
     Voter { node: BrokerId(node), directory: Uuid([node as u8; 16]), endpoints, kraft_versions }
 }
 
-fn applied() -> Applied {
+fn applied() -> AppliedState {
     let (voter, learner) = (member(1), member(2));
     let [first, second] = [&voter, &learner].map(|member| MemberId::from(member).number());
-    let mut members = Members::default();
+    let mut members = QuorumMembers::default();
     [voter, learner].into_iter().for_each(|member| members.put(member));
     let end = LogEnd { offset: Offset(5), epoch: LeaderEpoch(2) };
     let image = Arc::new(Image::restore(Uuid([9; 16]), end, &founding_records(&[("f", 3)])).unwrap());
-    let mut removed = Removed::default();
+    let mut removed = DeletedTopicIds::default();
     removed.push(Uuid([3; 16]));
     let conf_state = (vec![first], vec![second]).into();
-    Applied { position: Position { index: 6, term: 2 }, conf_state, members, voters_since: 6, image, removed }
+    AppliedState {
+        position: RaftLogPosition { index: 6, term: 2 },
+        conf_state,
+        members,
+        voters_since: 6,
+        image,
+        removed,
+    }
 }
 
 #[test]

@@ -35,7 +35,7 @@ fn a_broker_goes() {
     ];
     for case @ (replicas, isr, leader, fenced, gone, expected) in table {
         let image = cluster(fenced, replicas, isr, leader);
-        let records = after_fencing(Rules::new(&image, &DEFAULTS), &image, BrokerId(gone)).collect();
+        let records = after_fencing(PartitionChangeRules::new(&image, &DEFAULTS), &image, BrokerId(gone)).collect();
         assert_eq!(state(&after(&image, records)), expected, "{case:?}");
     }
 }
@@ -50,7 +50,7 @@ fn a_broker_comes_back() {
     ];
     for case @ (replicas, isr, leader, back, expected) in table {
         let image = cluster(&[0, 1], replicas, isr, leader);
-        let records = after_unfencing(Rules::new(&image, &DEFAULTS), &image, BrokerId(back)).collect();
+        let records = after_unfencing(PartitionChangeRules::new(&image, &DEFAULTS), &image, BrokerId(back)).collect();
         assert_eq!(state(&after(&image, records)), expected, "{case:?}");
     }
 }
@@ -147,7 +147,9 @@ fn a_broker_that_crashed_is_no_eligible_leader_any_more() {
     for (before, expected) in table {
         let mut image = with_elr(&brokers(&[0, 1, 2], &[]));
         add_described(&mut image, &[before]);
-        let records = after_restart(Rules::new(&image, &defaults), &image, BrokerId(0), Restart::default()).collect();
+        let records =
+            after_restart(PartitionChangeRules::new(&image, &defaults), &image, BrokerId(0), BrokerRestart::default())
+                .collect();
         assert_eq!(described(&after(&image, records).topic("t").unwrap().partitions[0]), expected, "{before}");
     }
 }

@@ -5,14 +5,19 @@ use crate::testing::{DEFAULTS, add_described, after, brokers, described, ids, wi
 
 /// Changes the partition that `before` describes, in a cluster whose brokers 0 to 4 are active except those in `fenced`. Returns the new
 /// state as text.
-fn changed(before: &str, fenced: &[i32], defaults: &ReplicaDefaults, change: impl FnOnce(&mut Wanted)) -> String {
+fn changed(
+    before: &str,
+    fenced: &[i32],
+    defaults: &ReplicaDefaults,
+    change: impl FnOnce(&mut TargetPartitionState),
+) -> String {
     let active: Vec<i32> = (0..5).filter(|id| !fenced.contains(id)).collect();
     let mut image = with_elr(&brokers(&active, fenced));
     add_described(&mut image, &[before]);
     let known = partitions(&image).next().unwrap();
-    let mut wanted = Wanted::present(known.partition);
+    let mut wanted = TargetPartitionState::present(known.partition);
     change(&mut wanted);
-    let record = Rules::new(&image, defaults).change(known, wanted);
+    let record = PartitionChangeRules::new(&image, defaults).change(known, wanted);
     described(&after(&image, vec![record.expect("something changes").into()]).topic("t").unwrap().partitions[0])
 }
 
@@ -41,7 +46,7 @@ fn replicas_that_leave_too_few_behind_stay_eligible_leaders() {
 fn replicas_that_are_being_added_do_not_raise_the_number_that_must_be_in_sync() {
     let two = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
     for (adding, is_eligible) in [(&[1, 2][..], false), (&[2], true)] {
-        let change = |wanted: &mut Wanted| (wanted.isr, wanted.adding) = (ids(&[0]), ids(adding));
+        let change = |wanted: &mut TargetPartitionState| (wanted.isr, wanted.adding) = (ids(&[0]), ids(adding));
         let after = changed("on 0,1,2 isr 0,1 leader 0", &[], &two, change);
         assert_eq!(after.contains("elr 1"), is_eligible, "{after}");
     }
@@ -51,7 +56,7 @@ fn replicas_that_are_being_added_do_not_raise_the_number_that_must_be_in_sync() 
 fn any_replica_leads_only_where_loss_is_accepted() {
     let accepting = ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS };
     let before = "on 0,1,2 isr 0 leader 0";
-    let leave = |wanted: &mut Wanted| wanted.isr.clear();
+    let leave = |wanted: &mut TargetPartitionState| wanted.isr.clear();
     assert_eq!(changed(before, &[0, 1], &DEFAULTS, leave), "on 0,1,2 isr - leader - elr 0 last 0 @5/10");
     assert_eq!(changed(before, &[0, 1], &accepting, leave), "on 0,1,2 isr 2 leader 2 recovers @5/10");
 }
@@ -92,7 +97,7 @@ fn configs_of_the_topic_count_before_those_of_brokers() {
     let mut image = brokers(&[0], &[]);
     add_described(&mut image, &["on 0 isr 0 leader 0"]);
     let permits = |image: &Image, defaults: &ReplicaDefaults| {
-        Rules::new(image, defaults).permits_unclean_election(image.topic("t").unwrap())
+        PartitionChangeRules::new(image, defaults).permits_unclean_election(image.topic("t").unwrap())
     };
     assert!(!permits(&image, &DEFAULTS));
     assert!(permits(&image, &ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS }));

@@ -1,16 +1,16 @@
 //! A topic gets more replicas, a few partitions at a time.
 
 use super::*;
-use crate::decide::leadership::partition_change::{Wanted, partitions};
+use crate::decide::leadership::partition_change::{TargetPartitionState, partitions};
 use crate::testing::{DEFAULTS, add_described, after, brokers};
 
 /// Ends all reassignments of topic `t`, as if the new replicas had caught up.
 fn catch_up(image: &Image) -> Image {
-    let rules = Rules::new(image, &DEFAULTS);
+    let rules = PartitionChangeRules::new(image, &DEFAULTS);
     let all = partitions(image).filter(|known| known.partition.is_reassigning());
     let records = all.filter_map(|known| {
-        let wanted = Wanted::present(known.partition);
-        rules.change(known, Wanted { isr: wanted.replicas.clone(), ..wanted })
+        let wanted = TargetPartitionState::present(known.partition);
+        rules.change(known, TargetPartitionState { isr: wanted.replicas.clone(), ..wanted })
     });
     after(image, records.map(Record::from).collect())
 }

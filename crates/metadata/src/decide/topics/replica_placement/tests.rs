@@ -12,7 +12,7 @@ use crate::testing::{add_topic, after, brokers, ids, image, uuid};
 fn leaders_go_round_and_followers_shift() {
     let image = brokers(&[0, 1, 2], &[7]);
     let id = TopicId::ZERO; // Starts at the first broker.
-    let placed = Placement::new(&image).place(0..6, 2, id).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..6, 2, id).unwrap();
     let ids: Vec<Vec<i32>> = placed.iter().map(|replicas| replicas.iter().map(|id| id.0).collect()).collect();
     assert_eq!(ids, [[0, 1], [1, 2], [2, 0], [0, 2], [1, 0], [2, 1]]);
 }
@@ -20,7 +20,7 @@ fn leaders_go_round_and_followers_shift() {
 #[test]
 fn nobody_can_hold_a_topic_without_unfenced_brokers() {
     for image in [brokers(&[], &[0]), brokers(&[], &[])] {
-        assert!(Placement::new(&image).place(0..1, 1, uuid(1)).is_err());
+        assert!(ReplicaPlacer::new(&image).place(0..1, 1, uuid(1)).is_err());
     }
 }
 
@@ -28,7 +28,7 @@ fn nobody_can_hold_a_topic_without_unfenced_brokers() {
 fn a_new_broker_fills_up_first() {
     let mut image = brokers(&[0, 1, 2], &[]);
     add_topic(&mut image, "t", uuid(50), &[(&[0, 1], &[0, 1], Some(0)), (&[1, 0], &[0, 1], Some(1))]);
-    let placed = Placement::new(&image).place(0..2, 2, TopicId::ZERO).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..2, 2, TopicId::ZERO).unwrap();
     assert!(placed.iter().all(|replicas| replicas.contains(&BrokerId(2))), "{placed:?}");
     assert_eq!(placed[0][0], BrokerId(2), "it leads nothing yet");
 }
@@ -41,7 +41,7 @@ fn replicas_are_in_different_racks() {
     };
     let racks = ["a", "a", "b", "b"];
     let image = image(&(0..).zip(racks).map(|(id, rack)| in_rack(id, rack)).collect::<Vec<_>>());
-    let placed = Placement::new(&image).place(0..40, 2, uuid(1)).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..40, 2, uuid(1)).unwrap();
     let rack = |id: BrokerId| racks[id.0 as usize];
     assert!(placed.iter().all(|replicas| rack(replicas[0]) != rack(replicas[1])), "{placed:?}");
     for id in 0..4 {
@@ -55,10 +55,10 @@ fn fenced_brokers_get_replicas_only_if_there_are_too_few_others() {
     let image = brokers(&[0, 1, 2], &[5, 6]);
     let fenced = |replicas: &[BrokerId]| replicas.iter().filter(|id| id.0 >= 5).count();
     for (factor, expected) in [(3, 0), (4, 1), (5, 2)] {
-        let placed = Placement::new(&image).place(0..20, factor, uuid(1)).unwrap();
+        let placed = ReplicaPlacer::new(&image).place(0..20, factor, uuid(1)).unwrap();
         assert!(placed.iter().all(|replicas| fenced(replicas) == expected && replicas[0].0 < 5), "{placed:?}");
     }
-    let placed = Placement::new(&image).place(0..20, 4, uuid(1)).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..20, 4, uuid(1)).unwrap();
     assert_eq!(placed.iter().filter(|replicas| replicas.contains(&BrokerId(5))).count(), 10, "they take turns");
 }
 
@@ -70,7 +70,7 @@ fn three_replicas_are_spread_over_brokers_and_racks() {
     };
     let racks = ["a", "b", "c", "a", "b", "c"];
     let image = image(&(0..).zip(racks).map(|(id, rack)| in_rack(id, rack)).collect::<Vec<_>>());
-    let placed = Placement::new(&image).place(0..120, 3, uuid(1)).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..120, 3, uuid(1)).unwrap();
     let mut successors = HashMap::new();
     for replicas in &placed {
         let mut on: Vec<&str> = replicas.iter().map(|id| racks[id.0 as usize]).collect();
@@ -94,7 +94,7 @@ fn a_broker_with_several_log_directories_chooses_one_itself() {
 fn another_replica_goes_to_the_broker_with_the_fewest() {
     let mut image = brokers(&[0, 1, 2, 3], &[4]);
     add_topic(&mut image, "t", uuid(50), &[(&[0, 1], &[0, 1], Some(0)), (&[0, 2], &[0, 2], Some(0))]);
-    let mut placement = Placement::new(&image);
+    let mut placement = ReplicaPlacer::new(&image);
     let mut another = |chosen: &[i32]| placement.another(&ids(chosen)).map(|id| id.0);
     assert_eq!(
         [another(&[0]), another(&[0, 1]), another(&[0, 1, 2]), another(&[0, 1, 2, 3])],
@@ -113,7 +113,7 @@ fn a_broker_that_stops_or_whose_directories_are_cordoned_gets_nothing() {
     let shutting_down = BrokerRegistrationChangeRecord { in_controlled_shutdown: 1, ..change_of(0) };
     let cordoned = BrokerRegistrationChangeRecord { cordoned_log_dirs: Some(vec![uuid(201)]), ..change_of(1) };
     let image = after(&brokers(&[0, 1, 2], &[]), vec![shutting_down.into(), cordoned.into()]);
-    let placed = Placement::new(&image).place(0..4, 1, uuid(1)).unwrap();
+    let placed = ReplicaPlacer::new(&image).place(0..4, 1, uuid(1)).unwrap();
     assert_eq!(placed, vec![ids(&[2]); 4]);
 }
 
@@ -123,7 +123,7 @@ fn a_stopped_broker_gets_the_replicas_for_which_no_other_is_left() {
     let stopping = BrokerRegistrationChangeRecord { in_controlled_shutdown: 1, ..change_of(0) };
     for image in [brokers(&[0, 1, 2], &[]), brokers(&[1, 2], &[0])] {
         let image = after(&image, vec![stopping.clone().into()]);
-        let placed = Placement::new(&image).place(0..2, 3, TopicId::ZERO).unwrap();
+        let placed = ReplicaPlacer::new(&image).place(0..2, 3, TopicId::ZERO).unwrap();
         assert_eq!(placed, [ids(&[1, 2, 0]), ids(&[2, 1, 0])]);
     }
 }
@@ -138,7 +138,7 @@ proptest! {
     fn replicas_are_distinct_and_leaders_balanced(count in 1i32..9, partitions in 1usize..50, factor in 1usize..9, id: [u8; 16]) {
         prop_assume!(factor <= count as usize);
         let all: Vec<i32> = (0..count).collect();
-        let placed = Placement::new(&brokers(&all, &[])).place(0..partitions, factor, record::Uuid(id)).unwrap();
+        let placed = ReplicaPlacer::new(&brokers(&all, &[])).place(0..partitions, factor, record::Uuid(id)).unwrap();
         let mut leaders = HashMap::new();
         for replicas in &placed {
             let mut distinct = replicas.clone();
