@@ -18,7 +18,7 @@
 //! The first two lines replace `#[test]` in all modules of the target. Each test runs in a process of its own.
 //!
 //! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole name is
-//!   given as the filter runs in any case.
+//!   given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended` and `all`.
 //! - `CI=true` makes a test fail if it can't run.
 #![allow(
     clippy::disallowed_methods,

@@ -22,7 +22,9 @@ pub fn main() -> ExitCode {
     arguments.test_threads = arguments.test_threads.or_else(threads);
     let tests = Test::all();
     assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
-    let suite = Suite::from_environment();
+    let suite = Suite::selected_by(&arguments);
+    // With this flag the library would drop all tests, because none is ignored before it begins.
+    arguments.ignored = false;
     let trials = tests.into_iter().map(|test| trial(test, suite, &arguments)).collect();
     let conclusion = libtest_mimic::run(&arguments, trials);
     let unable = UNABLE.lock().unwrap_or_else(PoisonError::into_inner);
@@ -41,8 +43,10 @@ enum Suite {
 }
 
 impl Suite {
-    fn from_environment() -> Suite {
+    fn selected_by(arguments: &Arguments) -> Suite {
         match env::var("OTTLA_SUITE").unwrap_or_default().as_str() {
+            _ if arguments.include_ignored => Suite::All,
+            _ if arguments.ignored => Suite::Extended,
             "" | "quick" => Suite::Quick,
             "extended" => Suite::Extended,
             "all" => Suite::All,

@@ -31,11 +31,11 @@ mod samples {
     fn extended() {}
 }
 
-/// Runs the tests that match `filter`, and asserts whether the program succeeds and that it prints each of `expected`.
+/// Runs the tests that `filter` selects, which may have flags too, and asserts whether the program succeeds and that it prints each of `expected`.
 #[track_caller]
 fn check(filter: &str, variables: &[(&str, &str)], succeeds: bool, expected: &[&str]) {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.arg(filter).env_remove("CI").env_remove("OTTLA_SUITE").envs(variables.iter().copied());
+    command.args(filter.split(' ')).env_remove("CI").env_remove("OTTLA_SUITE").envs(variables.iter().copied());
     let output = command.output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
     assert_eq!(output.status.success(), succeeds, "{printed}");
@@ -48,6 +48,7 @@ fn each_suite_runs_its_tests_and_reports_the_others_as_not_run() {
     check("samples::", &[("CI", "true")], true, &[one, "not run: takes long, needs root; tests/extended runs it"]);
     check("samples::", &[("OTTLA_SUITE", "extended")], true, &[one, "not run: cargo test runs it"]);
     check("samples::", &[("OTTLA_SUITE", "all")], true, &["2 passed; 0 failed; 0 ignored"]);
+    check("samples:: --ignored", &[], true, &[one, "not run: cargo test runs it"]);
 }
 
 #[test]
