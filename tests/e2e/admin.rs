@@ -1,32 +1,33 @@
 //! Tests of administrators' requests: raw requests, and Apache Kafka's own command-line tools.
 
 mod cluster;
+mod create_topics;
+mod elections;
 mod features;
-mod leaders;
 mod log_dirs;
 mod partitions;
 mod producers;
 mod security;
 mod telemetry;
-mod topics;
+mod topic_edge_cases;
+pub mod topic_recreation;
 
 use crate::harness::Broker;
 use crate::tools::{kafka_tool, run};
 
-/// Runs the tool of Apache Kafka with the Java class `class` against `broker`. Returns its stdout and stderr, or `None` if Java
-/// is missing.
-pub fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> Option<String> {
-    let mut command = kafka_tool(class)?;
+/// Runs the tool of Apache Kafka with the Java class `class` against `broker`. Returns its stdout and stderr.
+pub fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> String {
+    let mut command = kafka_tool(class);
     command.args(arguments).args(["--bootstrap-server", broker.bootstrap()]);
     let ended = run(&mut command, b"");
-    Some(format!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr)))
+    format!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr))
 }
 
-/// Runs a tool of Apache Kafka that wants `--bootstrap-server` before its other arguments. `class` is its Java class. Returns its
-/// stdout and stderr, or `None` if Java is missing.
-fn tool_at(broker: &Broker, class: &str, arguments: &[&str]) -> Option<String> {
-    let mut command = kafka_tool(class)?;
+/// Runs a tool of Apache Kafka that wants `--bootstrap-server` before its other arguments. `class` is its Java class.
+/// Returns its stdout and stderr.
+fn tool_at(broker: &Broker, class: &str, arguments: &[&str]) -> String {
+    let mut command = kafka_tool(class);
     command.args(["--bootstrap-server", broker.bootstrap()]).args(arguments);
     let ended = run(&mut command, b"");
-    Some(format!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr)))
+    format!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr))
 }

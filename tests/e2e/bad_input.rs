@@ -1,22 +1,25 @@
 //! Tests with frames, headers and bodies that no correct client sends. Each test sends bytes and asserts the response or the
-//! closed connection. [`Scene::end`] then asserts that the broker lives, that it stored nothing, that no topic was created or
+//! closed connection. [`BadInputFixture::end`] then asserts that the broker lives, that it stored nothing, that no topic was created or
 //! deleted, and that a well-behaved client on another connection saw no error.
 
 mod bodies;
 mod frames;
-mod neighbour;
+mod long_strings;
+mod memory_limits;
+mod non_utf8;
 mod offsets;
 mod produce;
 mod records;
 mod sasl;
-mod strings;
+mod stalled_requests;
 mod topics;
+mod well_behaved_client;
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, produce_request};
 use crate::harness::{Broker, unique};
 use crate::raw::{Connection, framed, sized};
-pub use neighbour::Neighbour;
+pub use well_behaved_client::WellBehavedClient;
 
 const PRODUCE_KEY: i16 = 0;
 const FETCH_KEY: i16 = 1;
@@ -25,25 +28,25 @@ const API_VERSIONS_KEY: i16 = 18;
 
 /// A broker that gets invalid requests, a topic that must stay empty, the topics that exist, and a well-behaved client that works
 /// meanwhile on another connection.
-struct Scene {
+struct BadInputFixture {
     broker: Broker,
     topic: String,
     topics: Vec<String>,
-    neighbour: Neighbour,
+    neighbour: WellBehavedClient,
 }
 
-impl Scene {
-    fn start() -> Scene {
-        Scene::around(Broker::start())
+impl BadInputFixture {
+    fn start() -> BadInputFixture {
+        BadInputFixture::around(Broker::start())
     }
 
-    fn around(broker: Broker) -> Scene {
+    fn around(broker: Broker) -> BadInputFixture {
         let topic = unique("stays-empty");
         let mut connection = Connection::open(&broker);
         connection.create_topic(&topic, 1);
-        let neighbour = Neighbour::start(&broker);
+        let neighbour = WellBehavedClient::start(&broker);
         let topics = connection.topics();
-        Scene { broker, topic, topics, neighbour }
+        BadInputFixture { broker, topic, topics, neighbour }
     }
 
     /// Creates another topic with one partition, which may get records, and returns its name.

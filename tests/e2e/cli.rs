@@ -3,8 +3,9 @@
 //! found or exists already.
 
 mod describe;
+mod groups;
+mod partial_failures;
 mod produce;
-mod refused;
 
 use std::process::{Command, Output};
 
@@ -93,7 +94,7 @@ fn an_unreachable_broker_is_reported_with_a_hint() {
 
 #[test]
 fn ctrl_c_stops_the_broker_with_success() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     assert!(broker.stop().success());
 }
 

@@ -1,47 +1,44 @@
 //! Tests of clusters whose nodes are processes of their own: how nodes found a cluster, join it, come back, and are refused.
 
 mod bad_requests;
+mod bootstrap;
 mod configs;
 mod controllers;
-mod defaults;
-mod founding;
-mod invited;
+mod default_replicas;
 mod joining;
-mod refusals;
+mod node_certificates;
+mod rejected_nodes;
 mod status;
-
-use std::time::Instant;
 
 use serde_json::Value;
 
 use crate::cli::{json_lines, ottla};
-use crate::harness::{Broker, PATIENCE};
+use crate::harness::Broker;
 use crate::tools::run;
 
 /// Returns the first JSON object that `ottla` prints for `args` when it asks `broker`. The command must succeed, but
 /// may first report for a while that the cluster has no quorum.
 pub fn shown(broker: &Broker, args: &[&str]) -> Value {
-    let begun = Instant::now();
-    loop {
+    testkit::wait_for_ok(|| {
         let ended = run(&mut ottla(broker, &[args, &["--json"]].concat()), b"");
         if ended.status.success() {
-            return json_lines(&ended.stdout).remove(0);
+            return Ok(json_lines(&ended.stdout).remove(0));
         }
-        let said = String::from_utf8_lossy(&ended.stderr);
-        assert!(said.contains("no quorum") && begun.elapsed() < PATIENCE, "`ottla {}`: {said}", args.join(" "));
-    }
+        let failure = format!("`ottla {}`: {}", args.join(" "), String::from_utf8_lossy(&ended.stderr));
+        assert!(failure.contains("no quorum"), "{failure}");
+        Err(failure)
+    })
 }
 
 /// Asks `broker` with `args` until `is_reached` accepts the JSON object that `ottla` prints. Panics after [`PATIENCE`].
 pub fn until(broker: &Broker, args: &[&str], is_reached: impl Fn(&Value) -> bool) -> Value {
-    let begun = Instant::now();
-    loop {
+    testkit::wait_for_ok(|| {
         let value = shown(broker, args);
         if is_reached(&value) {
-            return value;
+            return Ok(value);
         }
-        assert!(begun.elapsed() < PATIENCE, "`ottla {}` shows {value}", args.join(" "));
-    }
+        Err(format!("`ottla {}` shows {value}", args.join(" ")))
+    })
 }
 
 /// Returns the sorted ids of the brokers that `broker` knows.
@@ -52,11 +49,11 @@ fn broker_ids(cluster: &Value) -> Vec<i64> {
 }
 
 /// Starts `count` nodes one after the other. The first founds the cluster, and the others join it with one option.
-pub fn cluster_of(count: usize) -> Option<Vec<Broker>> {
-    let mut nodes = vec![Broker::try_own(&[])?];
+pub fn cluster_of(count: usize) -> Vec<Broker> {
+    let mut nodes = vec![Broker::own(&[])];
     while nodes.len() < count {
         let first = nodes[0].bootstrap().to_owned();
-        nodes.push(Broker::try_own(&["--join", &first])?);
+        nodes.push(Broker::own(&["--join", &first]));
     }
-    Some(nodes)
+    nodes
 }

@@ -20,7 +20,7 @@ pub mod subject;
 #[path = "../messages/values.rs"]
 mod values;
 
-use crate::bad_input::Neighbour;
+use crate::bad_input::WellBehavedClient;
 use crate::harness::Broker;
 
 /// The number of random requests that the test sends before it restarts the broker, which must then still have its data.
@@ -29,22 +29,22 @@ const CASES_PER_BROKER: usize = 1_000;
 const MEMORY_BYTES: u64 = 256 << 20;
 
 /// A broker that gets damaged requests, with a well-behaved client on another connection.
-struct Scene {
+struct FuzzFixture {
     broker: Broker,
-    neighbour: Neighbour,
+    neighbour: WellBehavedClient,
 }
 
-impl Scene {
-    fn start() -> Option<Scene> {
-        let broker = Broker::try_own(&[])?;
-        let neighbour = Neighbour::start(&broker);
-        Some(Scene { broker, neighbour })
+impl FuzzFixture {
+    fn start() -> FuzzFixture {
+        let broker = Broker::own(&[]);
+        let neighbour = WellBehavedClient::start(&broker);
+        FuzzFixture { broker, neighbour }
     }
 
     /// Asserts that the broker still runs, logged no panic and stayed below [`MEMORY_BYTES`], and that its client saw no error.
     /// The client's records must be there, also after a restart. Returns the restarted broker.
     fn end(self) -> Broker {
-        let Scene { mut broker, neighbour } = self;
+        let FuzzFixture { mut broker, neighbour } = self;
         let stored = neighbour.finish();
         broker.assert_alive();
         let peak = broker.peak_memory_bytes();

@@ -1,12 +1,10 @@
 //! Tests of consumer groups over sockets, request by request.
 
 mod bad_input;
-mod consumer;
-mod hidden;
+mod consumer_protocol;
 mod large;
 pub mod member;
-
-use std::time::Instant;
+mod unauthorized_topics;
 
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
@@ -18,39 +16,37 @@ use kafka_protocol::messages::{
 
 use self::member::{Member, committed, group_id, text};
 use crate::calls::topic_name;
-use crate::harness::{Broker, PATIENCE, unique};
+use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name};
 
 /// Options that make a new group start its first rebalance at once, without waiting for more members.
 const AT_ONCE: [&str; 2] = ["--set", "group.initial.rebalance.delay.ms=0"];
 
-/// Starts a broker with `topic`, which has four partitions. Returns `None` if the tests run against the running broker that
-/// `OTTLA_TEST_BOOTSTRAP` names.
-fn broker(topic: &str) -> Option<Broker> {
-    let broker = Broker::try_own(&AT_ONCE)?;
+/// Starts a broker with `topic`, which has four partitions.
+fn broker(topic: &str) -> Broker {
+    let broker = Broker::own(&AT_ONCE);
     Connection::open(&broker).create_topic(topic, 4);
-    Some(broker)
+    broker
 }
 
 /// Repeats FindCoordinator until the group has a coordinator, as clients do. Returns the coordinator's node id.
 pub fn find_coordinator(connection: &mut Connection, group: &str) -> i32 {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    testkit::wait_for_ok(|| {
         let request = FindCoordinatorRequest::default().with_coordinator_keys(vec![text(group)]);
         let response = connection.call(4, &request);
         let found = &response.coordinators[0];
         if error_name(found.error_code) == "None" {
             assert!(found.port > 0 && !found.host.is_empty());
-            return found.node_id.0;
+            return Ok(found.node_id.0);
         }
         assert_eq!(error_name(found.error_code), "CoordinatorNotAvailable");
-        assert!(Instant::now() < deadline, "the group {group} has no coordinator");
-    }
+        Err(format!("the group {group} has no coordinator"))
+    })
 }
 
 #[test]
 fn the_first_find_coordinator_creates_the_offsets_topic() {
-    let Some(broker) = Broker::try_own(&["--set", "offsets.topic.num.partitions=3"]) else { return };
+    let broker = Broker::own(&["--set", "offsets.topic.num.partitions=3"]);
     let mut connection = Connection::open(&broker);
     assert!(connection.topics().is_empty());
     let old = connection.call(0, &FindCoordinatorRequest::default().with_key(text("g")));
@@ -78,7 +74,7 @@ fn unknown_key_types_have_no_coordinator() {
 #[test]
 fn a_member_joins_syncs_commits_and_leaves() {
     let topic = unique("one");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     assert_eq!((member.generation, member.is_leader()), (1, true));
@@ -110,7 +106,7 @@ fn a_member_joins_syncs_commits_and_leaves() {
 #[test]
 fn two_members_share_a_generation_and_one_waits_for_the_others_assignment() {
     let topic = unique("two");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut first = Member::open(&broker, "g");
     first.join();
     let me = first.id.to_string();
@@ -119,10 +115,7 @@ fn two_members_share_a_generation_and_one_waits_for_the_others_assignment() {
     second.take_id();
     second.send_join();
     // The second member's JoinGroup starts a rebalance, which the first member learns from a heartbeat.
-    let deadline = Instant::now() + PATIENCE;
-    while first.heartbeat() != "RebalanceInProgress" {
-        assert!(Instant::now() < deadline, "the second member did not start a rebalance");
-    }
+    assert_eventually!(first.heartbeat() == "RebalanceInProgress", "the second member did not start a rebalance");
     first.join();
     second.joined();
     assert_eq!((first.generation, second.generation), (2, 2));
@@ -137,7 +130,7 @@ fn two_members_share_a_generation_and_one_waits_for_the_others_assignment() {
 #[test]
 fn members_and_committed_offsets_survive_kill_9() {
     let topic = unique("killed");
-    let Some(mut broker) = broker(&topic) else { return };
+    let mut broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     let me = member.id.to_string();
@@ -147,11 +140,8 @@ fn members_and_committed_offsets_survive_kill_9() {
     broker.start_again();
     member.reconnect(&broker);
     find_coordinator(&mut member.connection, "g");
-    let deadline = Instant::now() + PATIENCE;
     // While a group is loading, heartbeats succeed. Only a commit shows that the group is loaded.
-    while member.commit(&topic, 1, 8) == "CoordinatorLoadInProgress" {
-        assert!(Instant::now() < deadline, "the group was not loaded");
-    }
+    assert_eventually!(member.commit(&topic, 1, 8) != "CoordinatorLoadInProgress", "the group was not loaded");
     assert_eq!(member.heartbeat(), "None");
     assert_eq!(committed(&mut member.connection, "g", &topic), [7, 8, -1, -1]);
     assert_eq!(member.sync(&[]), Ok("mine".to_owned()));
@@ -162,16 +152,13 @@ fn members_and_committed_offsets_survive_kill_9() {
 #[test]
 fn a_member_can_commit_and_leave_while_the_broker_stops() {
     let topic = unique("stops");
-    let Some(mut broker) = broker(&topic) else { return };
+    let mut broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     let me = member.id.to_string();
     member.sync(&[(&me, "all")]).unwrap();
     broker.interrupt();
-    let deadline = Instant::now() + PATIENCE;
-    while !broker.stderr().contains("stopping") {
-        assert!(Instant::now() < deadline, "{}", broker.stderr());
-    }
+    assert_eventually!(broker.stderr().contains("stopping"), "{}", broker.stderr());
     for offset in 1..100 {
         assert_eq!(member.commit(&topic, 0, offset), "None");
     }
@@ -180,9 +167,10 @@ fn a_member_can_commit_and_leave_while_the_broker_stops() {
     broker.start_again();
     let mut connection = Connection::open(&broker);
     find_coordinator(&mut connection, "g");
-    while committed_error(&mut connection, "g") == "CoordinatorLoadInProgress" {
-        assert!(Instant::now() < deadline + PATIENCE, "the group was not loaded");
-    }
+    assert_eventually!(
+        committed_error(&mut connection, "g") != "CoordinatorLoadInProgress",
+        "the group was not loaded"
+    );
     assert_eq!(committed(&mut connection, "g", &topic), [99, -1, -1, -1]);
 }
 
@@ -195,7 +183,7 @@ pub fn committed_error(connection: &mut Connection, group: &str) -> String {
 #[test]
 fn unused_offsets_and_groups_can_be_deleted() {
     let topic = unique("deleted");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut connection = Connection::open(&broker);
     let mut simple = Member::open(&broker, "simple");
     (simple.generation, simple.id) = (-1, text(""));
@@ -224,7 +212,7 @@ fn unused_offsets_and_groups_can_be_deleted() {
 #[test]
 fn a_member_that_disconnects_during_a_join_does_not_block_the_group() {
     let topic = unique("gone");
-    let Some(mut broker) = broker(&topic) else { return };
+    let mut broker = broker(&topic);
     let mut first = Member::open(&broker, "g");
     first.join();
     let me = first.id.to_string();
@@ -232,10 +220,7 @@ fn a_member_that_disconnects_during_a_join_does_not_block_the_group() {
     let mut gone = Member::open(&broker, "g");
     gone.take_id();
     gone.send_join();
-    let deadline = Instant::now() + PATIENCE;
-    while first.heartbeat() != "RebalanceInProgress" {
-        assert!(Instant::now() < deadline, "the second member did not start a rebalance");
-    }
+    assert_eventually!(first.heartbeat() == "RebalanceInProgress", "the second member did not start a rebalance");
     drop(gone);
     first.join();
     let me = first.id.to_string();
@@ -247,7 +232,7 @@ fn a_member_that_disconnects_during_a_join_does_not_block_the_group() {
 #[test]
 fn groups_and_partitions_named_repeatedly_are_returned_once() {
     let topic = unique("again");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut simple = Member::open(&broker, "g");
     assert_eq!(simple.commit(&topic, 0, 7), "None");
     let (names, connection) = (vec![group_id("g"); 3], &mut simple.connection);
@@ -276,7 +261,7 @@ fn groups_and_partitions_named_repeatedly_are_returned_once() {
 #[test]
 fn groups_are_filtered_by_state_and_type() {
     let topic = unique("listed");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut simple = Member::open(&broker, "g");
     assert_eq!(simple.commit(&topic, 0, 7), "None");
     let mut listed = |states: &[&str], types: &[&str]| {
@@ -293,7 +278,7 @@ fn groups_are_filtered_by_state_and_type() {
 
 #[test]
 fn a_client_can_create_the_offsets_topic() {
-    let Some(broker) = Broker::try_own(&AT_ONCE) else { return };
+    let broker = Broker::own(&AT_ONCE);
     let mut connection = Connection::open(&broker);
     let created = |connection: &mut Connection, name: &str| {
         let config =

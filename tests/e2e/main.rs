@@ -4,9 +4,11 @@
 //! A foreign crate or hand-written code encodes the messages, and [`batch`] builds and reads the record batches, so that the
 //! broker's code never checks itself.
 //!
+//! The crate `testkit` explains the marks of extended tests, such as `#[test(needs_tools)]`.
+//!
+//! - `OTTLA_BINARY=PATH` tests another binary than the one that was built with the tests, such as an optimized one.
 //! - `OTTLA_TEST_BOOTSTRAP=HOST:PORT` runs the tests against a broker that already runs, such as an Apache Kafka to compare with.
-//!   Tests that read the broker's files or restart it are then skipped.
-//! - `CI=true` turns a test that is skipped for a missing tool into a failed one.
+//!   Tests that read the broker's files or restart it are then reported as not run.
 //! - `OTTLA_PYTHON` is the path of a Python that has confluent-kafka. The default is `target/foreign/python/bin/python`, which
 //!   `tests/foreign/setup.sh` installs. Apache Kafka's own tools are expected in `target/foreign/kafka/libs`, and need Java.
 #![allow(
@@ -16,71 +18,45 @@
     reason = "tests play the part of clients and operators: they use files, sockets and clocks directly"
 )]
 
-mod acls;
-mod admin;
-mod audit;
+#[macro_use]
+extern crate testkit;
 // The examples of the client library use the crate under this name.
 extern crate client as ottla_client;
 
-mod bad_input;
-#[path = "support/batch.rs"]
-mod batch;
-#[path = "support/calls.rs"]
-mod calls;
 #[allow(dead_code, unused_imports, reason = "shared with the crash tests, each of the two uses its part")]
 #[path = "../crash/campaign.rs"]
 mod campaign;
-mod cli;
-mod cli_groups;
-mod cluster;
-mod codecs;
-mod compacted;
-mod config;
-mod configs;
-mod crash;
-mod delete_records;
-mod dirs;
-mod durable;
-mod epochs;
-mod foreign;
-mod fuzz;
-mod golden;
-mod groups;
-#[path = "support/harness.rs"]
-mod harness;
-mod headers;
 #[path = "../crash/loop_filesystem.rs"]
 mod image;
-mod kafka_dump;
-mod library;
-mod limits;
-mod min_bytes;
-mod mixed;
-mod operators;
 #[allow(dead_code, reason = "shared with the crash tests, each of the two uses its part")]
 #[path = "../crash/recorder.rs"]
 mod pen;
+
+mod admin;
+mod bad_input;
+mod cli;
+mod client_library;
+mod cluster;
+mod configs;
+mod durability;
+mod fetch;
+mod foreign_clients;
+mod fuzz;
+mod groups;
+mod mixed_cluster;
+mod operations;
+mod produce;
 mod quotas;
-#[path = "support/random.rs"]
-mod random;
-#[path = "support/raw.rs"]
-mod raw;
-mod recompress;
-mod replicas;
-mod restarts;
-mod retention;
-mod rights;
-mod sasl;
-mod scrubber;
-mod sessions;
-mod starvation;
-mod storm;
-mod syscalls;
-mod texts;
-mod tls;
-mod tools;
-mod topics;
+mod replication;
+mod request_cost;
+mod security;
+mod storage;
+mod support;
 mod transactions;
-mod unanswered;
 mod upgrade;
-mod walk;
+
+use support::{batch, calls, codecs, harness, random, raw, tools};
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

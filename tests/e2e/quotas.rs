@@ -12,12 +12,12 @@ use kafka_protocol::messages::{
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, fetch_request, produce_request, topic_name};
 use crate::cli::{json_lines, ottla};
-use crate::harness::{Broker, PATIENCE};
-use crate::operators::http::{observed, scrape};
+use crate::harness::Broker;
+use crate::operations::http::{observed, scrape};
 use crate::raw::{Connection, error_name, framed};
-use crate::sasl::ADMIN;
-use crate::sasl::claims::logged_in;
-use crate::sasl::scene::Scene;
+use crate::security::sasl::ADMIN;
+use crate::security::sasl::fixture::SaslFixture;
+use crate::security::sasl::reserved_client_ids::logged_in;
 use crate::tools::{kafka_tool, output_of};
 
 /// A client may use the quota of one second at once.
@@ -51,7 +51,7 @@ fn assert_pauses(connection: &mut Connection, mut call: impl FnMut(&mut Connecti
 
 #[test]
 fn clients_pause_after_too_many_bytes() {
-    let Some((broker, http)) = observed(&WINDOWS) else { return };
+    let (broker, http) = observed(&WINDOWS);
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; RECORD])]);
@@ -78,7 +78,7 @@ fn fetched_bytes(response: &FetchResponse) -> usize {
 
 #[test]
 fn a_pause_covers_the_whole_excess_and_no_client_id_ends_it() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let (mut idle, mut connection) = (Connection::open(&broker), Connection::open(&broker));
     connection.create_topic("t", 1);
     let at_end = fetch_request("t", 0, 0, i32::MAX);
@@ -110,7 +110,7 @@ fn a_pause_covers_the_whole_excess_and_no_client_id_ends_it() {
 #[test]
 fn waiting_fetches_get_no_records_once_another_one_has_made_debt() {
     // On one event loop no two fetches check the quota at the same moment.
-    let Some((broker, http)) = observed(&["--set", "num.network.threads=1"]) else { return };
+    let (broker, http) = observed(&["--set", "num.network.threads=1"]);
     let mut producer = Connection::open(&broker);
     producer.create_topic("t", 1);
     set(&broker, &["--user", "*", "consumer_byte_rate=10000"]);
@@ -126,17 +126,14 @@ fn waiting_fetches_get_no_records_once_another_one_has_made_debt() {
         connection.send(&framed(12, 0, &request.with_min_bytes(1).with_max_wait_ms(600_000))).unwrap();
         connection
     });
-    let begun = Instant::now();
-    while scrape(&http).sum("ottla_requests_waiting") < 4.0 {
-        assert!(begun.elapsed() < PATIENCE, "the fetches don't wait");
-    }
+    assert_eventually!(scrape(&http).sum("ottla_requests_waiting") >= 4.0, "the fetches don't wait");
     producer.produce("t", 0, batch::encode(Identity::NONE, &[Record::of(vec![b'x'; RECORD])])).unwrap();
     let bytes = waiting.map(|mut connection| fetched_bytes(&connection.answer::<FetchRequest>(12).unwrap().1));
     assert_eq!(bytes.iter().filter(|bytes| **bytes > 0).count(), 1, "{bytes:?}");
 }
 
 /// Gives `user` no time for requests at all; all users if `user` is `None`.
-fn allow_nothing(scene: &Scene, user: Option<&'static str>) {
+fn allow_nothing(scene: &SaslFixture, user: Option<&'static str>) {
     let entity = EntityData::default().with_entity_type("user".into()).with_entity_name(user.map(Into::into));
     let nothing = OpData::default().with_key("request_percentage".into()).with_value(0.0);
     let entry = EntryData::default().with_entity(vec![entity]).with_ops(vec![nothing]);
@@ -146,7 +143,7 @@ fn allow_nothing(scene: &Scene, user: Option<&'static str>) {
 }
 
 /// Returns for each of some requests that only nodes send whether `user` has to pause after it.
-fn pauses_as_node(scene: &Scene, user: &str) -> [bool; 3] {
+fn pauses_as_node(scene: &SaslFixture, user: &str) -> [bool; 3] {
     let (node, connection) = (BrokerId(2), || logged_in(scene.address(0), user, "ottla-node-2"));
     let pauses = [
         connection().call(1, &BrokerHeartbeatRequest::default().with_broker_id(node)).throttle_time_ms,
@@ -158,11 +155,11 @@ fn pauses_as_node(scene: &Scene, user: &str) -> [bool; 3] {
 
 #[test]
 fn a_user_who_poses_as_a_node_keeps_the_quota() {
-    let Some(with_rules) = Scene::start(&[], &[]) else { return };
+    let with_rules = SaslFixture::start(&[], &[]);
     allow_nothing(&with_rules, None);
     assert_eq!((pauses_as_node(&with_rules, "alice"), pauses_as_node(&with_rules, ADMIN)), ([true; 3], [false; 3]));
 
-    let open = Scene::start(&[], &["allow.everyone.if.no.acl.found=true".to_owned()]).unwrap();
+    let open = SaslFixture::start(&[], &["allow.everyone.if.no.acl.found=true".to_owned()]);
     allow_nothing(&open, Some("alice"));
     allow_nothing(&open, Some(ADMIN));
     assert_eq!((pauses_as_node(&open, "alice"), pauses_as_node(&open, ADMIN)), ([true; 3], [false; 3]));
@@ -170,7 +167,7 @@ fn a_user_who_poses_as_a_node_keeps_the_quota() {
 
 #[test]
 fn a_busy_client_pauses_until_its_quota_is_removed() {
-    let Some((broker, http)) = observed(&WINDOWS) else { return };
+    let (broker, http) = observed(&WINDOWS);
     let mut connection = Connection::open(&broker);
     assert_eq!(metadata(&mut connection), 0);
     // 10 us of each second.
@@ -185,17 +182,15 @@ fn a_busy_client_pauses_until_its_quota_is_removed() {
 #[test]
 fn quotas_never_let_nodes_pause() {
     let options = [&WINDOWS[..], &["--set", "broker.heartbeat.interval.ms=100"]].concat();
-    let Some((first, http)) = observed(&options) else { return };
-    let _second = Broker::try_own(&[&options[..], &["--join", first.bootstrap()]].concat()).unwrap();
+    let (first, http) = observed(&options);
+    let _second = Broker::own(&[&options[..], &["--join", first.bootstrap()]].concat());
     output_of(&mut ottla(&first, &["topic", "create", "t", "--partitions", "4", "--replication-factor", "2"]), b"");
     set(&first, &["--user", "*", "request_percentage=0", "consumer_byte_rate=0", "controller_mutation_rate=0"]);
     let requests = |api| scrape(&http).value("ottla_requests_total", &[("api", api)]).unwrap_or_default();
     let throttled = throttled_seconds(&http);
     for api in ["BrokerHeartbeat", "QuorumMessages", "Fetch"] {
-        let (before, begun) = (requests(api), Instant::now());
-        while requests(api) < before + 5.0 {
-            assert!(begun.elapsed() < PATIENCE, "no node sends {api}");
-        }
+        let before = requests(api);
+        assert_eventually!(requests(api) >= before + 5.0, "no node sends {api}");
     }
     assert_eq!(throttled_seconds(&http), throttled);
     assert!(metadata(&mut Connection::open(&first)) > 0, "clients pause");
@@ -204,7 +199,7 @@ fn quotas_never_let_nodes_pause() {
 /// The nodes of Apache Kafka have client ids of all kinds.
 #[test]
 fn requests_decide_whether_a_node_has_sent_them() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     set(&broker, &["--user", "*", "request_percentage=0", "consumer_byte_rate=0"]);
@@ -226,8 +221,8 @@ fn requests_decide_whether_a_node_has_sent_them() {
 /// Clients of CreateTopics before version 6 don't know the error for a used-up quota, so that only the pause limits them (KIP-599).
 #[test]
 fn a_client_pauses_at_its_node_when_the_controller_demands_it() {
-    let Some(first) = Broker::try_own(&WINDOWS) else { return };
-    let (second, http) = observed(&[&WINDOWS[..], &["--join", first.bootstrap()]].concat()).unwrap();
+    let first = Broker::own(&WINDOWS);
+    let (second, http) = observed(&[&WINDOWS[..], &["--join", first.bootstrap()]].concat());
     set(&first, &["--user", "*", "controller_mutation_rate=10"]);
     let mut names = ["a", "b"].into_iter();
     assert_pauses(&mut Connection::open(&second), |connection| {
@@ -244,7 +239,7 @@ fn creatable(name: &str) -> CreatableTopic {
 
 #[test]
 fn a_client_that_creates_too_many_partitions_is_refused_for_a_while() {
-    let Some(broker) = Broker::try_own(&WINDOWS) else { return };
+    let broker = Broker::own(&WINDOWS);
     set(&broker, &["--user", "*", "controller_mutation_rate=0.1"]);
     // Another connection, because the one that has used up the quota pauses.
     let create = |name: &str| {
@@ -261,7 +256,7 @@ fn a_client_that_creates_too_many_partitions_is_refused_for_a_while() {
 
 #[test]
 fn an_address_that_connects_too_often_is_refused() {
-    let Some(broker) = Broker::try_own(&WINDOWS) else { return };
+    let broker = Broker::own(&WINDOWS);
     let mut kept = Connection::open(&broker);
     set(&broker, &["--ip", "127.0.0.1", "connection_creation_rate=3"]);
     let is_served = || Connection::open(&broker).try_call(9, &MetadataRequest::default().with_topics(None)).is_some();
@@ -270,24 +265,22 @@ fn an_address_that_connects_too_often_is_refused() {
     kept.call(9, &MetadataRequest::default().with_topics(None));
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_and_ours_show_the_same_quotas() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let configure = |words: &[&str]| {
-        let mut command = kafka_tool("kafka.admin.ConfigCommand")?;
+        let mut command = kafka_tool("kafka.admin.ConfigCommand");
         command.args(["--bootstrap-server", broker.bootstrap()]).args(words);
-        Some(String::from_utf8(output_of(&mut command, b"")).unwrap())
+        String::from_utf8(output_of(&mut command, b"")).unwrap()
     };
     let alice = ["--entity-type", "users", "--entity-name", "alice"];
     let add = ["--alter", "--add-config", "producer_byte_rate=1000,request_percentage=12.5"];
-    if configure(&[&alice[..], &add].concat()).is_none() {
-        return;
-    }
+    configure(&[&alice[..], &add].concat());
     let listed = json_lines(&output_of(&mut ottla(&broker, &["quota", "list", "--json"]), b""));
     let limits: Vec<_> = listed.iter().map(|quota| (quota["quota"].as_str(), quota["limit"].as_f64())).collect();
     assert_eq!(limits, [(Some("producer_byte_rate"), Some(1000.0)), (Some("request_percentage"), Some(12.5))]);
     assert_eq!(listed[0]["clients"], serde_json::json!({"user": "alice"}));
     output_of(&mut ottla(&broker, &["quota", "remove", "--user", "alice", "producer_byte_rate"]), b"");
-    let described = configure(&[&alice[..], &["--describe"]].concat()).unwrap();
+    let described = configure(&[&alice[..], &["--describe"]].concat());
     assert!(described.contains("request_percentage=12.5") && !described.contains("producer_byte"), "{described}");
 }

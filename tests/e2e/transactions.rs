@@ -1,21 +1,21 @@
 //! Tests of transactions, with the clients that people use for them.
 
-mod accepted;
-mod committed;
+mod abandoned;
 mod compacted;
-mod counting;
-mod crossed;
+mod cross_broker;
 mod flink;
-mod franz;
+mod franz_go;
+mod invalid_requests;
+mod kafka_streams;
 mod kills;
 mod ledger;
+pub mod partition_view;
 mod processing;
 mod producer;
 mod proxy;
-mod raw;
-mod refusals;
-mod schedules;
-pub mod view;
+mod read_committed;
+mod reordered_requests;
+mod unusual_requests;
 pub mod writer;
 
 use std::process::Command;
@@ -25,23 +25,21 @@ use serde_json::{Value, json};
 use crate::cli::ottla;
 use crate::harness::{Broker, unique};
 use crate::raw::Connection;
-use crate::tools::{available, kafka_tool, output_of, python};
+use crate::tools::{kafka_tool, output_of, python, require};
 
-/// Returns the output of a Python program in `tests/e2e/transactions`, or `None` if Python has no librdkafka.
-fn librdkafka(program: &str, arguments: &[&str]) -> Option<Value> {
-    if !available(&python(), &["-c", "import confluent_kafka"]) {
-        return None;
-    }
+/// Returns the output of a Python program in `tests/e2e/transactions`.
+fn librdkafka(program: &str, arguments: &[&str]) -> Value {
+    require(python(), &["-c", "import confluent_kafka"]);
     let program = format!("{}/../../tests/e2e/transactions/{program}", env!("CARGO_MANIFEST_DIR"));
     let output = output_of(Command::new(python()).arg(program).args(arguments), b"");
-    Some(serde_json::from_slice(&output).unwrap())
+    serde_json::from_slice(&output).unwrap()
 }
 
-#[test]
+#[test(needs_tools)]
 fn librdkafka_commits_and_aborts_transactions_and_fences_its_predecessor() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     Connection::open(&broker).create_topic("t", 1);
-    let Some(found) = librdkafka("librdkafka.py", &[broker.bootstrap(), "t"]) else { return };
+    let found = librdkafka("librdkafka.py", &[broker.bootstrap(), "t"]);
     let values = |names: &[&str]| -> Vec<String> {
         names.iter().flat_map(|name| (0..3).map(move |number| format!("{name} {number}"))).collect()
     };
@@ -56,12 +54,12 @@ fn librdkafka_commits_and_aborts_transactions_and_fences_its_predecessor() {
 }
 
 /// The Java client adds partitions to a transaction by writing to them (KIP-890). Its tools show the transactions.
-#[test]
+#[test(needs_tools)]
 fn the_java_client_writes_transactions_that_kafkas_tool_shows() {
-    let Some(broker) = Broker::try_own(&["--set", "transaction.state.log.num.partitions=3"]) else { return };
+    let broker = Broker::own(&["--set", "transaction.state.log.num.partitions=3"]);
     let topic = unique("java");
     Connection::open(&broker).create_topic(&topic, 2);
-    let Some(mut tool) = kafka_tool("org.apache.kafka.tools.ProducerPerformance") else { return };
+    let mut tool = kafka_tool("org.apache.kafka.tools.ProducerPerformance");
     tool.args(["--topic", &topic, "--num-records", "20000", "--record-size", "100", "--throughput", "-1"]);
     tool.args(["--transactional-id", "performer", "--transaction-duration-ms", "20"]);
     output_of(tool.args(["--bootstrap-server", broker.bootstrap()]), b"");
@@ -69,7 +67,7 @@ fn the_java_client_writes_transactions_that_kafkas_tool_shows() {
     assert_eq!(consumed.iter().filter(|byte| **byte == b'\n').count(), 20_000);
 
     let transactions = |arguments: &[&str]| {
-        let mut tool = kafka_tool("org.apache.kafka.tools.TransactionsCommand").unwrap();
+        let mut tool = kafka_tool("org.apache.kafka.tools.TransactionsCommand");
         let output = output_of(tool.args(["--bootstrap-server", broker.bootstrap()]).args(arguments), b"");
         String::from_utf8(output).unwrap()
     };

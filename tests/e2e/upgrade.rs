@@ -9,7 +9,7 @@
 //! Without the variable, the present binary takes the part of the earlier one.
 
 mod content;
-mod home;
+mod node;
 mod revision;
 mod rolling;
 
@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use self::content::{assert_complete, assert_continues, fill};
-use self::home::{Home, Server};
+use self::node::{NodeDirectory, Server};
 use crate::harness::ottla_binary;
 use crate::tools::output_of;
 
@@ -33,7 +33,7 @@ fn a_directory_of_format_1_opens_whole_after_a_kill() {
 }
 
 fn opens_golden(name: &str) {
-    let home = Home::new();
+    let home = NodeDirectory::new();
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/golden/format1").join(name);
     copy(&golden, home.path());
     upgrade(&home);
@@ -45,7 +45,7 @@ fn opens_golden(name: &str) {
 fn directories_of_an_earlier_revision_are_upgraded() {
     let earlier = revision::program();
     for kills in [false, true] {
-        let home = Home::new();
+        let home = NodeDirectory::new();
         let mut server = Server::start(&earlier, &home);
         fill(&server);
         if kills {
@@ -73,7 +73,7 @@ fn directories_of_an_earlier_revision_are_upgraded() {
 
 /// Opens the directories of `home` with the present binary, and checks that they are complete: at once, after a kill, and after a
 /// clean stop. Then clients continue where they were.
-fn upgrade(home: &Home) {
+fn upgrade(home: &NodeDirectory) {
     let partitions = home.partitions();
     assert!(!partitions.is_empty(), "the directories have no partitions");
     let present = Path::new(ottla_binary());

@@ -6,9 +6,9 @@ use kafka_protocol::protocol::{Decodable, Encodable, Message as _};
 use wire::messages as ours;
 use wire::{Api, ApiKey, DecodeError, Message, Reader, Versions, Writer};
 
-use crate::debug_text;
-use crate::random::Random;
-use crate::values::Generate;
+use super::debug_text;
+use super::random::Random;
+use super::values::Generate;
 
 /// A request or response to test, with functions that generate and decode it.
 pub struct Subject {

@@ -21,7 +21,7 @@ fn a_missing_broker_cannot_be_unregistered() {
 /// then registers again.
 #[test]
 fn the_broker_that_gets_the_request_cannot_be_unregistered() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let this = connection.call(12, &MetadataRequest::default().with_topics(None)).brokers[0].node_id;
     let response = connection.call(0, &UnregisterBrokerRequest::default().with_broker_id(this));
@@ -57,16 +57,16 @@ fn topics_and_brokers_are_listed_as_config_resources() {
 
 #[test]
 fn a_new_broker_lists_no_groups() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     for version in 0..=5 {
         let response = Connection::open(&broker).call(version, &ListGroupsRequest::default());
         assert_eq!((response.error_code, response.groups.len()), (0, 0), "version {version}");
     }
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_prints_the_cluster_id() {
     let broker = Broker::start();
-    let Some(output) = tool(&broker, "org.apache.kafka.tools.ClusterTool", &["cluster-id"]) else { return };
+    let output = tool(&broker, "org.apache.kafka.tools.ClusterTool", &["cluster-id"]);
     assert!(output.contains("Cluster ID: "), "{output}");
 }

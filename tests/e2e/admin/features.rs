@@ -129,15 +129,15 @@ fn update_features_before_version_2_returns_a_result_for_each_feature() {
     }
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tools_show_the_features_and_the_quorum() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
-    let Some(output) = tool_at(&broker, "org.apache.kafka.tools.FeatureCommand", &["describe"]) else { return };
+    let broker = Broker::own(&[]);
+    let output = tool_at(&broker, "org.apache.kafka.tools.FeatureCommand", &["describe"]);
     assert!(output.contains("metadata.version") && output.contains("FinalizedVersionLevel: 4.3-IV0"), "{output}");
     let quorum = |arguments: &[&str]| {
         let arguments = [&["describe"], arguments].concat();
         // This tool takes the server before its own arguments.
-        tool_at(&broker, "org.apache.kafka.tools.MetadataQuorumCommand", &arguments).unwrap()
+        tool_at(&broker, "org.apache.kafka.tools.MetadataQuorumCommand", &arguments)
     };
     let status = quorum(&["--status"]);
     assert!(status.contains("LeaderEpoch:") && status.contains("MaxFollowerLag:         0"), "{status}");

@@ -64,7 +64,7 @@ fn the_size_of_a_partition_is_the_size_of_its_batches() {
 #[test]
 fn page_cache_figures_are_returned_only_to_requests_with_our_tagged_field() {
     const TAG: i32 = 20_000;
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let topic = unique("cached");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -117,12 +117,12 @@ fn a_replica_can_only_be_moved_to_a_known_log_directory() {
     assert_eq!(connection.latest_offset(&topic, 0), Ok(0));
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_describes_the_log_directory() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let topic = unique("tool-dirs");
     Connection::open(&broker).create_topic(&topic, 1);
-    let Some(output) = tool(&broker, "org.apache.kafka.tools.LogDirsCommand", &["--describe"]) else { return };
+    let output = tool(&broker, "org.apache.kafka.tools.LogDirsCommand", &["--describe"]);
     let json = output.lines().find(|line| line.starts_with('{')).unwrap_or_else(|| panic!("{output}"));
     let reported: serde_json::Value = serde_json::from_str(json).unwrap();
     let dir = &reported["brokers"][0]["logDirs"][0];

@@ -2,7 +2,6 @@
 //! increase is refused.
 
 use std::process::Command;
-use std::time::Instant;
 
 use kafka_protocol::messages::CreatePartitionsRequest;
 use kafka_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
@@ -11,7 +10,7 @@ use kafka_protocol::messages::{BrokerId, CreatePartitionsResponse};
 use super::tool;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{fetch_request, topic_name};
-use crate::harness::{Broker, PATIENCE, ottla_binary, unique};
+use crate::harness::{Broker, ottla_binary, unique};
 use crate::raw::{Connection, error_name, framed};
 use crate::tools::run;
 
@@ -42,10 +41,7 @@ fn record(value: &str) -> Vec<u8> {
 /// Waits until a new partition has a leader. Apache Kafka responds before its broker leads the new partitions, so clients have to
 /// repeat the request.
 fn await_leader(connection: &mut Connection, topic: &str, partition: i32) {
-    let deadline = Instant::now() + PATIENCE;
-    while connection.latest_offset(topic, partition).is_err() {
-        assert!(Instant::now() < deadline, "{topic}-{partition} has no leader");
-    }
+    assert_eventually!(connection.latest_offset(topic, partition).is_ok(), "{topic}-{partition} has no leader");
 }
 
 #[test]
@@ -134,7 +130,7 @@ fn validation_alone_creates_no_partition() {
 
 #[test]
 fn added_partitions_survive_kill_9() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     let topic = unique("grown");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);
@@ -147,7 +143,7 @@ fn added_partitions_survive_kill_9() {
     assert!(connection.latest_offset(&topic, 3).is_err());
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_adds_partitions_and_sees_them() {
     let broker = Broker::start();
     let topic = unique("tool-grown");
@@ -156,10 +152,10 @@ fn kafkas_tool_adds_partitions_and_sees_them() {
         let arguments = [arguments, &["--topic", &topic]].concat();
         tool(&broker, "org.apache.kafka.tools.TopicCommand", &arguments)
     };
-    let Some(output) = topics(&["--alter", "--partitions", "4"]) else { return };
+    let output = topics(&["--alter", "--partitions", "4"]);
     assert_eq!(output, "");
-    assert!(topics(&["--describe"]).unwrap().contains("PartitionCount: 4"));
-    let output = topics(&["--alter", "--partitions", "2"]).unwrap();
+    assert!(topics(&["--describe"]).contains("PartitionCount: 4"));
+    let output = topics(&["--alter", "--partitions", "2"]);
     assert!(output.contains("currently has 4 partition(s); 2 would not be an increase."), "{output}");
 }
 

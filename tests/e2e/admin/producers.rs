@@ -1,8 +1,6 @@
 //! Tests of DescribeProducers (KIP-664): the broker returns the last sequence number of each idempotent producer of a partition,
 //! until the idle producer id expires.
 
-use std::time::Instant;
-
 use kafka_protocol::messages::DescribeProducersRequest;
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::describe_producers_response::PartitionResponse;
@@ -10,7 +8,7 @@ use kafka_protocol::messages::describe_producers_response::PartitionResponse;
 use super::tool_at;
 use crate::batch::{self, Record};
 use crate::calls::topic_name;
-use crate::harness::{Broker, PATIENCE, unique};
+use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name};
 
 fn describe(connection: &mut Connection, topic: &str, partition: i32) -> PartitionResponse {
@@ -45,15 +43,15 @@ fn an_idempotent_producer_is_described_with_its_last_sequence_number() {
 #[test]
 fn an_idle_producer_id_expires() {
     let settings = ["producer.id.expiration.ms=1", "producer.id.expiration.check.interval.ms=100"];
-    let Some(broker) = Broker::try_own(&settings.map(|setting| ["--set", setting]).concat()) else { return };
+    let broker = Broker::own(&settings.map(|setting| ["--set", setting]).concat());
     let mut connection = Connection::open(&broker);
     connection.create_topic("forgetful", 1);
     let identity = connection.init_producer_id();
     assert_eq!(connection.produce("forgetful", 0, batch::encode(identity, &[Record::of("a")])), Ok(0));
-    let deadline = Instant::now() + PATIENCE;
-    while !describe(&mut connection, "forgetful", 0).active_producers.is_empty() {
-        assert!(Instant::now() < deadline, "expected no active producer after producer.id.expiration.ms, got one");
-    }
+    assert_eventually!(
+        describe(&mut connection, "forgetful", 0).active_producers.is_empty(),
+        "expected no active producer after producer.id.expiration.ms, got one"
+    );
 }
 
 #[test]
@@ -73,7 +71,7 @@ fn a_missing_partition_gets_kafkas_error() {
     }
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_lists_the_producers_of_a_partition() {
     let broker = Broker::start();
     let topic = unique("tool-producers");
@@ -82,7 +80,7 @@ fn kafkas_tool_lists_the_producers_of_a_partition() {
     let identity = connection.init_producer_id();
     assert_eq!(connection.produce(&topic, 0, batch::encode(identity, &[Record::of("a")])), Ok(0));
     let arguments = ["describe-producers", "--topic", &topic, "--partition", "0"];
-    let Some(output) = tool_at(&broker, "org.apache.kafka.tools.TransactionsCommand", &arguments) else { return };
+    let output = tool_at(&broker, "org.apache.kafka.tools.TransactionsCommand", &arguments);
     let row = output.lines().nth(1).unwrap_or_else(|| panic!("{output}"));
     let columns: Vec<&str> = row.split_whitespace().collect();
     assert_eq!(columns[..2], [identity.producer_id.to_string(), identity.epoch.to_string()], "{output}");

@@ -93,7 +93,7 @@ fn describing_quotas_checks_the_filter_and_finds_none() {
 
 #[test]
 fn quotas_are_set_checked_and_removed() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let mut alter = |version: i16, kind: &'static str, key: &'static str, value: Option<f64>, only_checks: bool| {
         let entity = EntityData::default().with_entity_type(text(kind)).with_entity_name(Some(text("a")));
@@ -166,7 +166,7 @@ fn invalid_scram_credentials_get_kafkas_errors() {
 
 #[test]
 fn a_scram_credential_is_described_without_its_secret() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let wanted = ScramCredentialUpsertion::default()
         .with_name(text("u"))
@@ -181,9 +181,9 @@ fn a_scram_credential_is_described_without_its_secret() {
     assert_eq!((described.len(), &*described[0].user, infos), (1, "u", vec![(2, 8192)]));
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tool_reports_the_missing_authorizer() {
     let broker = Broker::start();
-    let Some(output) = tool(&broker, "org.apache.kafka.tools.AclCommand", &["--list"]) else { return };
+    let output = tool(&broker, "org.apache.kafka.tools.AclCommand", &["--list"]);
     assert!(output.contains("No Authorizer is configured on the broker"), "{output}");
 }

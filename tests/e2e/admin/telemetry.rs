@@ -24,7 +24,7 @@ fn push(reported: &GetTelemetrySubscriptionsResponse) -> PushTelemetryRequest {
 
 #[test]
 fn a_new_client_gets_an_instance_id_and_an_empty_subscription() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let reported = ask(&mut connection);
     assert_eq!((&*error_name(reported.error_code), reported.requested_metrics.len()), ("None", 0));
@@ -41,7 +41,7 @@ fn a_new_client_gets_an_instance_id_and_an_empty_subscription() {
 /// their metrics at each start.
 #[test]
 fn telemetry_apis_are_announced_once_a_subscription_exists() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let reported = |connection: &mut Connection| {
         let versions = connection.call(0, &ApiVersionsRequest::default());
@@ -61,7 +61,7 @@ fn telemetry_apis_are_announced_once_a_subscription_exists() {
 
 #[test]
 fn pushes_are_checked_against_the_subscription() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     let reported = ask(&mut connection);
     let mut pushed = |request: PushTelemetryRequest| error_name(connection.call(0, &request).error_code);

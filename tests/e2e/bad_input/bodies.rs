@@ -4,7 +4,8 @@ use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
 use kafka_protocol::protocol::Encodable;
 
 use super::{
-    API_VERSIONS_KEY, FETCH_KEY, METADATA_KEY, PRODUCE_KEY, Scene, flexible_header, frame, header, whole_produce,
+    API_VERSIONS_KEY, BadInputFixture, FETCH_KEY, METADATA_KEY, PRODUCE_KEY, flexible_header, frame, header,
+    whole_produce,
 };
 use crate::batch::{self, Identity, Record, put_unsigned};
 use crate::calls::{PRODUCE, fetch_request};
@@ -14,7 +15,7 @@ const FIND_COORDINATOR_KEY: i16 = 10;
 
 #[test]
 fn a_body_cut_short_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let whole = whole_produce(&scene.topic);
     let header_len = header(PRODUCE_KEY, PRODUCE, Some(b"e2e")).len() + 1;
     for len in header_len..whole.len() - 4 {
@@ -27,7 +28,7 @@ fn a_body_cut_short_closes_the_connection() {
 /// topics.
 #[test]
 fn bytes_after_the_body_are_ignored() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut body = Vec::new();
     MetadataRequest::default().with_topics(Some(Vec::new())).encode(&mut body, 1).unwrap();
     let bytes = frame(header(METADATA_KEY, 1, Some(b"bad")), &[&body[..], b"more"].concat());
@@ -39,7 +40,7 @@ fn bytes_after_the_body_are_ignored() {
 
 #[test]
 fn a_length_beyond_the_frame_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let long_topic = [&1_i32.to_be_bytes()[..], &1000_i16.to_be_bytes(), b"short"].concat();
     scene.closes("a topic name", &frame(header(METADATA_KEY, 1, Some(b"bad")), &long_topic));
     let long_name = [varint(1001), b"short".to_vec()].concat();
@@ -70,7 +71,7 @@ fn with_records_len(topic: &str, len: u64) -> Vec<u8> {
 
 #[test]
 fn null_in_a_field_that_is_not_nullable_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let null_topic = [1_i32.to_be_bytes().to_vec(), (-1_i16).to_be_bytes().to_vec()].concat();
     scene.closes("a topic name", &frame(header(METADATA_KEY, 1, Some(b"bad")), &null_topic));
     scene.closes("a compact string", &frame(flexible_header(API_VERSIONS_KEY, 3), &[0, 2, b'1', 0]));
@@ -81,7 +82,7 @@ fn null_in_a_field_that_is_not_nullable_closes_the_connection() {
 
 #[test]
 fn a_string_above_32767_bytes_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let name = [varint(32_769), vec![b'a'; 32_768], vec![2, b'1', 0]].concat();
     scene.closes("a compact string", &frame(flexible_header(API_VERSIONS_KEY, 3), &name));
     scene.end();
@@ -89,7 +90,7 @@ fn a_string_above_32767_bytes_closes_the_connection() {
 
 #[test]
 fn a_count_beyond_the_frame_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for count in [1000, i32::MAX] {
         let topics = [&count.to_be_bytes()[..], &[0, 1, b'a']].concat();
         scene.closes(&format!("{count} topics"), &frame(header(METADATA_KEY, 1, Some(b"bad")), &topics));
@@ -104,7 +105,7 @@ fn a_count_beyond_the_frame_closes_the_connection() {
 #[test]
 fn many_tiny_elements_cost_little_more_memory_than_their_frame() {
     const COUNT: u64 = 4 << 20;
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut body = fetch_without_forgotten_topics(&scene.topic);
     body.extend(varint(COUNT + 1));
     for _ in 0..COUNT {
@@ -131,9 +132,9 @@ fn fetch_without_forgotten_topics(topic: &str) -> Vec<u8> {
 #[test]
 fn ten_million_unknown_tagged_fields_are_skipped() {
     const COUNT: u64 = 10_000_000;
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     if !scene.broker.is_ours() {
-        return scene.end(); // Apache Kafka runs out of memory.
+        testkit::cannot_run("Apache Kafka runs out of memory");
     }
     let mut body = vec![2, b'a', 2, b'1'];
     put_unsigned(&mut body, COUNT);
@@ -147,7 +148,7 @@ fn ten_million_unknown_tagged_fields_are_skipped() {
 
 /// Sends the request `bytes`. Fails if the broker does not respond, or if its memory grows by more than twice the size of the
 /// request plus 16 MiB.
-fn answered_in_bounded_memory(scene: &Scene, bytes: &[u8]) {
+fn answered_in_bounded_memory(scene: &BadInputFixture, bytes: &[u8]) {
     let before = scene.broker.is_ours().then(|| scene.broker.peak_memory_bytes());
     let mut connection = Connection::open(&scene.broker);
     connection.send(bytes).unwrap();
@@ -165,7 +166,7 @@ fn answered_in_bounded_memory(scene: &Scene, bytes: &[u8]) {
 
 #[test]
 fn a_varint_without_end_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let endless = [&[0x80; 12][..], &[1, 2, b'1', 0]].concat();
     scene.closes("the length of a string", &frame(flexible_header(API_VERSIONS_KEY, 3), &endless));
     scene.closes("a count of tagged fields", &frame(header(API_VERSIONS_KEY, 3, Some(b"bad")), &endless));
@@ -178,7 +179,7 @@ fn a_varint_without_end_closes_the_connection() {
 /// become equal.
 #[test]
 fn topic_names_and_group_ids_that_are_not_utf_8_are_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let topics = [&1_i32.to_be_bytes()[..], &3_i16.to_be_bytes(), b"a\xff\xfe"].concat();
     let bytes = frame(header(METADATA_KEY, 1, Some(b"bad")), &topics);
     let mut connection = Connection::open(&scene.broker);

@@ -5,7 +5,8 @@ use kafka_protocol::messages::{ApiVersionsRequest, ApiVersionsResponse, Metadata
 use kafka_protocol::protocol::Decodable;
 
 use super::{
-    API_VERSIONS_KEY, FETCH_KEY, METADATA_KEY, PRODUCE_KEY, Scene, flexible_header, frame, header, whole_produce,
+    API_VERSIONS_KEY, BadInputFixture, FETCH_KEY, METADATA_KEY, PRODUCE_KEY, flexible_header, frame, header,
+    whole_produce,
 };
 use crate::calls::fetch_request;
 use crate::harness::Broker;
@@ -13,7 +14,7 @@ use crate::raw::{Connection, error_name, framed, sized};
 
 #[test]
 fn impossible_sizes_close_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     scene.closes("a negative size", &[&(-1_i32).to_be_bytes()[..], &[0; 32]].concat());
     scene.closes("the smallest size", &i32::MIN.to_be_bytes());
     scene.closes("one byte above socket.request.max.bytes", &(100 * 1024 * 1024 + 1_i32).to_be_bytes());
@@ -24,7 +25,7 @@ fn impossible_sizes_close_the_connection() {
 
 #[test]
 fn a_header_cut_short_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let whole = header(METADATA_KEY, 1, None);
     for len in 1..whole.len() {
         scene.closes(&format!("{len} bytes of a header"), &sized(&whole[..len]));
@@ -36,8 +37,8 @@ fn a_header_cut_short_closes_the_connection() {
 /// not run against Apache Kafka, because it cannot change the setting there.
 #[test]
 fn a_frame_that_never_ends_closes_the_connection() {
-    let Some(broker) = Broker::try_own(&["--set", "connections.max.idle.ms=1000"]) else { return };
-    let scene = Scene::around(broker);
+    let broker = Broker::own(&["--set", "connections.max.idle.ms=1000"]);
+    let scene = BadInputFixture::around(broker);
     let whole = whole_produce(&scene.topic);
     scene.closes("half a frame, then silence", &whole[..whole.len() / 2]);
     scene.closes("half a size, then silence", &whole[..2]);
@@ -46,7 +47,7 @@ fn a_frame_that_never_ends_closes_the_connection() {
 
 #[test]
 fn an_incomplete_frame_before_a_shutdown_is_discarded() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let whole = whole_produce(&scene.topic);
     for len in [1, 4, 5, whole.len() / 2, whole.len() - 1] {
         let mut connection = Connection::open(&scene.broker);
@@ -59,7 +60,7 @@ fn an_incomplete_frame_before_a_shutdown_is_discarded() {
 
 #[test]
 fn connections_of_other_protocols_are_closed() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     scene.closes("HTTP", b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
     scene.closes("a TLS ClientHello", b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 and so on");
     scene.end();
@@ -67,7 +68,7 @@ fn connections_of_other_protocols_are_closed() {
 
 #[test]
 fn an_unknown_api_key_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for api_key in [-1, 999, i16::MAX, i16::MIN] {
         scene.closes(&format!("api key {api_key}"), &frame(header(api_key, 0, Some(b"bad")), &[0; 16]));
     }
@@ -76,7 +77,7 @@ fn an_unknown_api_key_closes_the_connection() {
 
 #[test]
 fn an_unsupported_version_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for (api_key, version) in [(METADATA_KEY, 99), (METADATA_KEY, -1), (PRODUCE_KEY, 2), (FETCH_KEY, 3)] {
         let bytes = frame(header(api_key, version, Some(b"bad")), &[0; 16]);
         scene.closes(&format!("api key {api_key} version {version}"), &bytes);
@@ -86,7 +87,7 @@ fn an_unsupported_version_closes_the_connection() {
 
 #[test]
 fn the_log_names_a_refused_version_and_its_client() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     connection.send(&frame(header(FETCH_KEY, 3, Some(b"old\nclient")), &[0; 16])).unwrap();
     assert_eq!(connection.frame(), None);
@@ -99,7 +100,7 @@ fn the_log_names_a_refused_version_and_its_client() {
 /// So a client newer than the broker can choose an older version (KIP-511).
 #[test]
 fn api_versions_of_an_unsupported_version_is_answered_in_version_0() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     connection.send(&frame(flexible_header(API_VERSIONS_KEY, 99), b"the body of a newer version")).unwrap();
     let mut answer = connection.frame().expect("expected a response, got a closed connection");
@@ -113,7 +114,7 @@ fn api_versions_of_an_unsupported_version_is_answered_in_version_0() {
 
 #[test]
 fn an_invalid_client_software_name_is_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     for name in ["", "two words", "-dash", "dash-", "ümlaut", "tab\t"] {
         let request = ApiVersionsRequest::default()
@@ -128,7 +129,7 @@ fn an_invalid_client_software_name_is_refused() {
 /// have these APIs.
 #[test]
 fn apis_of_the_controller_close_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for api_key in [52, 53, 54] {
         scene.closes(&format!("api key {api_key}"), &frame(flexible_header(api_key, 0), &[0; 32]));
     }
@@ -137,7 +138,7 @@ fn apis_of_the_controller_close_the_connection() {
 
 #[test]
 fn a_null_client_id_is_accepted() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let no_topics = 0_i32.to_be_bytes();
     connection.send(&frame(header(METADATA_KEY, 1, None), &no_topics)).unwrap();
@@ -149,7 +150,7 @@ fn a_null_client_id_is_accepted() {
 
 #[test]
 fn pipelined_requests_are_answered_in_order() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let requests: Vec<u8> = (0..200)
         .flat_map(|correlation_id| match correlation_id % 2 {
@@ -166,7 +167,7 @@ fn pipelined_requests_are_answered_in_order() {
 
 #[test]
 fn requests_before_an_invalid_one_are_answered() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let good = framed(1, 1, &MetadataRequest::default().with_topics(Some(Vec::new())));
     let bad = frame(header(999, 0, Some(b"bad")), &[0; 16]);
@@ -182,8 +183,8 @@ fn requests_before_an_invalid_one_are_answered() {
 #[test]
 fn an_announced_frame_size_reserves_no_memory() {
     const PEERS: u64 = 300;
-    let Some(broker) = Broker::try_own(&[]) else { return };
-    let scene = Scene::around(broker);
+    let broker = Broker::own(&[]);
+    let scene = BadInputFixture::around(broker);
     let before = scene.broker.peak_memory_bytes();
     let announcement = [&(100 * 1024 * 1024_i32).to_be_bytes()[..], &header(PRODUCE_KEY, 9, None)].concat();
     let peers: Vec<Connection> = (0..PEERS)

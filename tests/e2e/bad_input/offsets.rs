@@ -5,12 +5,12 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{BrokerId, FetchRequest, ListOffsetsRequest};
 
-use super::Scene;
+use super::BadInputFixture;
 use crate::calls::{FETCH, fetch_request, topic_name};
 use crate::raw::{Connection, error_name};
 
 /// Sends a fetch of one partition. Returns Kafka's name of the partition's error, or that of the whole response.
-fn fetch_error(scene: &Scene, version: i16, request: &FetchRequest) -> String {
+fn fetch_error(scene: &BadInputFixture, version: i16, request: &FetchRequest) -> String {
     let response = Connection::open(&scene.broker).call(version, request);
     match error_name(response.error_code).as_str() {
         "None" => error_name(response.responses[0].partitions[0].error_code),
@@ -20,7 +20,7 @@ fn fetch_error(scene: &Scene, version: i16, request: &FetchRequest) -> String {
 
 #[test]
 fn an_offset_outside_the_log_is_out_of_range() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for offset in [1, i64::MAX, -1, i64::MIN] {
         let request = fetch_request(&scene.topic, 0, offset, 1 << 20);
         assert_eq!(fetch_error(&scene, FETCH, &request), "OffsetOutOfRange", "{offset}");
@@ -32,7 +32,7 @@ fn an_offset_outside_the_log_is_out_of_range() {
 /// requested offset, the response contains the offset to which the reader must truncate its log (KIP-595).
 #[test]
 fn a_fetch_from_a_diverging_log_returns_the_offset_to_truncate_to() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for (epoch, offset, error, diverging) in
         [(0, 0, "None", (-1, -1)), (0, 5, "None", (0, 0)), (9, 0, "OffsetOutOfRange", (-1, -1))]
     {
@@ -48,7 +48,7 @@ fn a_fetch_from_a_diverging_log_returns_the_offset_to_truncate_to() {
 
 #[test]
 fn a_missing_topic_is_unknown_by_name_and_by_id() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let by_name = fetch_request("no-such-topic", 0, 0, 1 << 20);
     assert_eq!(fetch_error(&scene, FETCH, &by_name), "UnknownTopicOrPartition");
     let partition = FetchPartition::default().with_current_leader_epoch(-1).with_partition_max_bytes(1 << 20);
@@ -62,7 +62,7 @@ fn a_missing_topic_is_unknown_by_name_and_by_id() {
 
 #[test]
 fn newer_leader_epochs_are_unknown_and_negative_ones_mean_none() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for (epoch, expected) in [(1, "UnknownLeaderEpoch"), (-2, "None"), (0, "None")] {
         let mut request = fetch_request(&scene.topic, 0, 0, 1 << 20);
         request.topics[0].partitions[0].current_leader_epoch = epoch;
@@ -78,7 +78,7 @@ fn newer_leader_epochs_are_unknown_and_negative_ones_mean_none() {
 /// Apache Kafka answers UNKNOWN_SERVER_ERROR, which doesn't tell the client's author what to correct.
 #[test]
 fn an_unknown_isolation_level_and_a_negative_size_are_invalid() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let good = fetch_request(&scene.topic, 0, 0, 1 << 20);
     for level in [2, -1, i8::MAX] {
         assert_eq!(fetch_error(&scene, FETCH, &good.clone().with_isolation_level(level)), "InvalidRequest", "{level}");
@@ -91,7 +91,7 @@ fn an_unknown_isolation_level_and_a_negative_size_are_invalid() {
 
 #[test]
 fn a_partition_named_twice_is_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let errors = list_offsets(&scene, vec![partition(0), partition(0)]);
     assert!(!errors.is_empty() && errors.iter().all(|error| error == "InvalidRequest"), "{errors:?}");
     scene.end();
@@ -102,7 +102,7 @@ fn partition(index: i32) -> ListOffsetsPartition {
 }
 
 /// Sends a ListOffsets request. Returns Kafka's names of the partitions' errors, in the order of the response.
-fn list_offsets(scene: &Scene, partitions: Vec<ListOffsetsPartition>) -> Vec<String> {
+fn list_offsets(scene: &BadInputFixture, partitions: Vec<ListOffsetsPartition>) -> Vec<String> {
     let topic = ListOffsetsTopic::default().with_name(topic_name(&scene.topic)).with_partitions(partitions);
     let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
     let response = Connection::open(&scene.broker).call(7, &request);

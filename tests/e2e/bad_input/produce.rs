@@ -4,7 +4,7 @@
 use kafka_protocol::messages::{ProduceRequest, TransactionalId};
 use kafka_protocol::protocol::StrBytes;
 
-use super::Scene;
+use super::BadInputFixture;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request};
 use crate::raw::{Connection, framed};
@@ -13,7 +13,7 @@ fn good() -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of("never stored")])
 }
 
-fn refused(scene: &Scene, request: &ProduceRequest, expected: &str) {
+fn refused(scene: &BadInputFixture, request: &ProduceRequest, expected: &str) {
     let response = Connection::open(&scene.broker).call(PRODUCE, request);
     assert_eq!(base_offset(&response), Err(expected.to_owned()));
     let partition = &response.responses[0].partition_responses[0];
@@ -22,7 +22,7 @@ fn refused(scene: &Scene, request: &ProduceRequest, expected: &str) {
 
 #[test]
 fn acks_other_than_none_one_and_all_are_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for acks in [2, -2, i16::MAX, i16::MIN] {
         refused(&scene, &produce_request(&scene.topic, 0, good()).with_acks(acks), "InvalidRequiredAcks");
     }
@@ -31,7 +31,7 @@ fn acks_other_than_none_one_and_all_are_refused() {
 
 #[test]
 fn an_error_with_acks_0_closes_the_connection() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let corrupt = {
         let mut batch = good();
         *batch.last_mut().unwrap() ^= 1;
@@ -46,7 +46,7 @@ fn an_error_with_acks_0_closes_the_connection() {
 
 #[test]
 fn a_missing_topic_or_partition_is_unknown() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     refused(&scene, &produce_request("no-such-topic", 0, good()), "UnknownTopicOrPartition");
     for partition in [-1, 1, i32::MAX, i32::MIN] {
         refused(&scene, &produce_request(&scene.topic, partition, good()), "UnknownTopicOrPartition");
@@ -56,7 +56,7 @@ fn a_missing_topic_or_partition_is_unknown() {
 
 #[test]
 fn a_transactional_batch_without_a_transaction_is_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let identity = Identity { producer_id: 7, epoch: 0, sequence: 0 };
     let transactional = batch::encode(identity, &[Record::of("never stored")]);
     let transactional = batch::with_header(&transactional, 21, &0x10_i16.to_be_bytes());
@@ -74,7 +74,7 @@ fn a_transactional_batch_without_a_transaction_is_refused() {
 /// producer repeats one of its last five batches, and a new epoch must begin with sequence number 0.
 #[test]
 fn batches_out_of_sequence_are_refused_and_repeated_ones_recognized() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let topic = scene.create_topic(&[]);
     let id = connection.init_producer_id();
@@ -97,7 +97,7 @@ fn batches_out_of_sequence_are_refused_and_repeated_ones_recognized() {
 
 #[test]
 fn an_unknown_producer_starts_at_any_sequence_and_its_sequences_wrap_around() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let topic = scene.create_topic(&[]);
     let id = connection.init_producer_id();

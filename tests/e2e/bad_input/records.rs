@@ -4,7 +4,7 @@ use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 
-use super::Scene;
+use super::BadInputFixture;
 use crate::batch::{self, HEADER_LEN, Identity, Record, with_header};
 use crate::calls::{PRODUCE, produce_request, topic_name};
 use crate::cli::ottla;
@@ -26,11 +26,11 @@ fn only(response: ProduceResponse) -> PartitionProduceResponse {
     response.responses[0].partition_responses[0].clone()
 }
 
-fn answer(scene: &Scene, version: i16, topic: &str, records: Vec<u8>) -> PartitionProduceResponse {
+fn answer(scene: &BadInputFixture, version: i16, topic: &str, records: Vec<u8>) -> PartitionProduceResponse {
     only(Connection::open(&scene.broker).call(version, &produce_request(topic, 0, records)))
 }
 
-fn refused(scene: &Scene, what: &str, records: Vec<u8>, expected: &str) -> PartitionProduceResponse {
+fn refused(scene: &BadInputFixture, what: &str, records: Vec<u8>, expected: &str) -> PartitionProduceResponse {
     let answer = answer(scene, PRODUCE, &scene.topic, records);
     assert_eq!(error_name(answer.error_code), expected, "{what}");
     assert_eq!((answer.base_offset, answer.log_append_time_ms), (-1, -1), "{what}");
@@ -39,7 +39,7 @@ fn refused(scene: &Scene, what: &str, records: Vec<u8>, expected: &str) -> Parti
 
 #[test]
 fn a_partition_must_get_exactly_one_whole_batch() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for len in [0, 1, 16, 17, HEADER_LEN, good().len() - 1] {
         refused(&scene, "a batch cut off", good()[..len].to_vec(), "InvalidRecord");
     }
@@ -57,7 +57,7 @@ fn a_partition_must_get_exactly_one_whole_batch() {
 
 #[test]
 fn only_batches_of_magic_2_are_accepted() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let magic = |magic: i8| with_header(&good(), 16, &magic.to_be_bytes());
     for old in [0, 1] {
         refused(&scene, "an old format", magic(old), "InvalidRecord");
@@ -74,7 +74,7 @@ fn only_batches_of_magic_2_are_accepted() {
 
 #[test]
 fn trailing_bytes_shorter_than_a_batch_header_are_dropped() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let topic = scene.create_topic(&[]);
     let sent = good();
@@ -85,7 +85,7 @@ fn trailing_bytes_shorter_than_a_batch_header_are_dropped() {
 
 #[test]
 fn the_topic_limits_the_size_of_a_batch() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let of_size = |size: usize| batch::encode(Identity::NONE, &[Record::of(vec![7; size])]);
     refused(&scene, "above max.message.bytes", of_size(1_048_588), "MessageTooLarge");
     let mut corrupt = of_size(1_048_588);
@@ -100,7 +100,7 @@ fn the_topic_limits_the_size_of_a_batch() {
 
 #[test]
 fn a_batch_with_a_wrong_checksum_is_corrupt() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     for at in [17, 21, 30, 60, HEADER_LEN, good().len() - 1] {
         let mut damaged = good();
         damaged[at] ^= 1;
@@ -112,7 +112,7 @@ fn a_batch_with_a_wrong_checksum_is_corrupt() {
 
 #[test]
 fn inconsistent_header_fields_are_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let count = |delta: i32, count: i32| {
         with_header(&with_header(&good(), LAST_OFFSET_DELTA, &delta.to_be_bytes()), RECORD_COUNT, &count.to_be_bytes())
     };
@@ -137,7 +137,7 @@ fn inconsistent_header_fields_are_refused() {
 /// is malformed.
 #[test]
 fn malformed_records_are_invalid() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let first: &[u8] = &[12, 0, 0, 0, 1, 1, 0];
     let seconds: [(&str, &[u8]); 10] = [
         ("nothing", &[]),
@@ -167,7 +167,7 @@ fn malformed_records_are_invalid() {
 
 #[test]
 fn records_with_a_timestamp_out_of_range_are_listed() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let late = batch::at(i64::MAX / 2, &good());
     for records in [late.clone(), codecs::encoded(codecs::GZIP, &late)] {
         let answer = refused(&scene, "far ahead", records, "InvalidTimestamp");
@@ -186,7 +186,7 @@ fn records_with_a_timestamp_out_of_range_are_listed() {
 /// `message.timestamp.type=CreateTime`, and refuses the batch in topics with LogAppendTime.
 #[test]
 fn the_bit_for_log_append_time_is_cleared_or_refused() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let good = good();
     let claimed = with_header(&good, 21, &8_i16.to_be_bytes());
     let mut connection = Connection::open(&scene.broker);
@@ -203,7 +203,7 @@ fn the_bit_for_log_append_time_is_cleared_or_refused() {
 
 #[test]
 fn zstd_in_an_old_request_is_unsupported() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let zstd = codecs::encoded(codecs::ZSTD, &good());
     for version in 3..7 {
         let answer = answer(&scene, version, &scene.topic, zstd.clone());
@@ -216,9 +216,9 @@ fn zstd_in_an_old_request_is_unsupported() {
 /// batches, so the broker has to decompress them.
 #[test]
 fn streams_that_cannot_be_decompressed_are_refused() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     if !scene.broker.is_ours() {
-        return scene.end(); // Apache Kafka returns UnknownServerError, and decompresses the whole bomb.
+        testkit::cannot_run("Apache Kafka returns UnknownServerError, and decompresses the whole bomb");
     }
     let mut connection = Connection::open(&scene.broker);
     let topic = scene.create_topic(&[("compression.type", "lz4")]);
@@ -242,7 +242,7 @@ fn streams_that_cannot_be_decompressed_are_refused() {
 
 #[test]
 fn the_leader_epoch_of_a_producer_is_replaced() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let topic = scene.create_topic(&[]);
     let sent = with_header(&good(), 12, &77_i32.to_be_bytes());
@@ -256,7 +256,7 @@ fn the_leader_epoch_of_a_producer_is_replaced() {
 fn a_valid_batch_that_shrinks_like_a_bomb_is_searched_and_read() {
     const BLOCKS: usize = 16;
     const MAX_TIMESTAMP: usize = 35;
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", 1);
     let plain = batch::encode(Identity::NONE, &[Record::of("first"), Record::of(vec![0; BLOCKS << 17])]);

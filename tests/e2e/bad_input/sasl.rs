@@ -3,12 +3,12 @@
 use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::StrBytes;
 
-use super::Scene;
+use super::BadInputFixture;
 use crate::raw::{Connection, error_name};
 
 #[test]
 fn sasl_on_a_listener_without_it_is_an_illegal_state() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     for version in 0..=1 {
         let request = SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("PLAIN"));

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsReques
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use super::Scene;
+use super::BadInputFixture;
 use crate::calls::topic_name;
 use crate::harness::unique;
 use crate::raw::{Connection, error_name};
@@ -22,19 +22,19 @@ fn creatable(name: &str) -> CreatableTopic {
 
 /// Sends a CreateTopics request and returns Kafka's names of the errors, in the order in which the request first names the
 /// topics.
-fn create(scene: &Scene, topics: Vec<CreatableTopic>) -> Vec<String> {
+fn create(scene: &BadInputFixture, topics: Vec<CreatableTopic>) -> Vec<String> {
     let mut connection = Connection::open(&scene.broker);
     let request = CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(30_000);
     connection.call(7, &request).topics.iter().map(|topic| error_name(topic.error_code)).collect()
 }
 
-fn refused(scene: &Scene, what: &str, topic: CreatableTopic, expected: &str) {
+fn refused(scene: &BadInputFixture, what: &str, topic: CreatableTopic, expected: &str) {
     assert_eq!(create(scene, vec![topic]), [expected], "{what}");
 }
 
 #[test]
 fn invalid_topic_names_are_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let long = "x".repeat(250);
     for name in ["", ".", "..", &long, "a/b", "../../etc", "a\0b", "a b", "Bücher", "\u{202e}", "a\nb", "a:b"] {
         refused(&scene, &format!("{name:?}"), creatable(name), "InvalidTopicException");
@@ -44,7 +44,7 @@ fn invalid_topic_names_are_refused() {
 
 #[test]
 fn names_that_collide_in_metrics_are_refused() {
-    let mut scene = Scene::start();
+    let mut scene = BadInputFixture::start();
     let taken = unique("under_score");
     assert_eq!(create(&scene, vec![creatable(&taken)]), ["None"]);
     refused(&scene, "a dot for an underscore", creatable(&taken.replace('_', ".")), "InvalidTopicException");
@@ -55,7 +55,7 @@ fn names_that_collide_in_metrics_are_refused() {
 
 #[test]
 fn a_topic_is_created_once() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     refused(&scene, "one that exists", creatable(&scene.topic), "TopicAlreadyExists");
     refused(&scene, "the log of metadata", creatable("__cluster_metadata"), "InvalidRequest");
     let twice = unique("twice");
@@ -66,7 +66,7 @@ fn a_topic_is_created_once() {
 
 #[test]
 fn counts_of_partitions_and_replicas_have_bounds() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let name = unique("bounds");
     for count in [0, -2, i32::MIN] {
         refused(&scene, "partitions", creatable(&name).with_num_partitions(count), "InvalidPartitions");
@@ -83,7 +83,7 @@ fn counts_of_partitions_and_replicas_have_bounds() {
 
 #[test]
 fn invalid_replica_assignments_are_refused() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let assigned = |assignments: Assignments<'_>| {
         let assignment = |&(partition, brokers): &(i32, &[i32])| {
             let brokers = brokers.iter().map(|&id| BrokerId(id)).collect();
@@ -113,7 +113,7 @@ fn invalid_replica_assignments_are_refused() {
 
 #[test]
 fn configs_of_a_new_topic_are_checked() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let bad = [
         ("no.such.config", Some("1")),
@@ -133,7 +133,7 @@ fn configs_of_a_new_topic_are_checked() {
 
 #[test]
 fn a_missing_topic_cannot_be_deleted() {
-    let scene = Scene::start();
+    let scene = BadInputFixture::start();
     let mut connection = Connection::open(&scene.broker);
     let named = |name: &str| DeleteTopicState::default().with_name(Some(topic_name(name)));
     let by_id = |id: u128| DeleteTopicState::default().with_name(None).with_topic_id(Uuid::from_u128(id));

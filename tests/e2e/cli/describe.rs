@@ -71,7 +71,7 @@ fn an_unknown_config_cannot_be_unset() {
 
 #[test]
 fn configs_of_brokers_and_groups_are_shown_and_changed() {
-    let Some(broker) = Broker::try_own(&["--set", "log.retention.hours=48"]) else { return };
+    let broker = Broker::own(&["--set", "log.retention.hours=48"]);
     let set = lines(&broker, &["config", "describe"]);
     let started_with = set.iter().find(|config| config["key"] == "log.retention.hours").unwrap();
     assert_eq!((&started_with["value"], &started_with["from"]), (&json!("48"), &json!("start")));
@@ -91,7 +91,7 @@ fn configs_of_brokers_and_groups_are_shown_and_changed() {
 
 #[test]
 fn the_cluster_is_shown_with_its_brokers_and_its_quorum() {
-    let Some(broker) = Broker::try_own(&[]) else { return };
+    let broker = Broker::own(&[]);
     topic_with(&broker, "a\n");
     let cluster = &lines(&broker, &["cluster"])[0];
     assert_eq!(

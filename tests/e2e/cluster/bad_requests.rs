@@ -22,44 +22,44 @@ const JOIN_CLUSTER: i16 = 20004;
 
 /// A body of a request in the flexible encoding (KIP-482), written field by field.
 #[derive(Clone, Default)]
-struct Body(Vec<u8>);
+struct RequestBody(Vec<u8>);
 
-impl Body {
-    fn bytes(mut self, bytes: &[u8]) -> Body {
+impl RequestBody {
+    fn bytes(mut self, bytes: &[u8]) -> RequestBody {
         self.0.extend(bytes);
         self
     }
 
-    fn i16(self, number: i16) -> Body {
+    fn i16(self, number: i16) -> RequestBody {
         self.bytes(&number.to_be_bytes())
     }
 
-    fn i32(self, number: i32) -> Body {
+    fn i32(self, number: i32) -> RequestBody {
         self.bytes(&number.to_be_bytes())
     }
 
-    fn i64(self, number: i64) -> Body {
+    fn i64(self, number: i64) -> RequestBody {
         self.bytes(&number.to_be_bytes())
     }
 
-    fn text(self, text: &str) -> Body {
+    fn text(self, text: &str) -> RequestBody {
         self.count(text.len()).bytes(text.as_bytes())
     }
 
     /// Appends the length of an array, a text or bytes, which is less than 127.
-    fn count(self, count: usize) -> Body {
+    fn count(self, count: usize) -> RequestBody {
         self.bytes(&[u8::try_from(count + 1).unwrap()])
     }
 
     /// Appends an empty list of tagged fields.
-    fn end(self) -> Body {
+    fn end(self) -> RequestBody {
         self.bytes(&[0])
     }
 }
 
 /// Sends a request, and returns the error code of the response; `None` if the broker closes the connection.
 fn send(broker: &Broker, api_key: i16, version: i16, body: &[u8], skipped: usize) -> Option<i16> {
-    let header = Body::default().i16(api_key).i16(version).i32(7).i16(-1).end().0;
+    let header = RequestBody::default().i16(api_key).i16(version).i32(7).i16(-1).end().0;
     let mut connection = Connection::open(broker);
     // The broker may close the connection before it has read everything.
     let _ = connection.send(&sized(&[&header, body].concat()));
@@ -70,8 +70,8 @@ fn send(broker: &Broker, api_key: i16, version: i16, body: &[u8], skipped: usize
 }
 
 /// Returns a JoinCluster request of a node with this address and number of directories.
-fn join(host: &str, port: u16, directories: usize) -> Body {
-    let body = Body::default().i16(1).bytes(&[0; 16]).i32(-1).count(directories);
+fn join(host: &str, port: u16, directories: usize) -> RequestBody {
+    let body = RequestBody::default().i16(1).bytes(&[0; 16]).i32(-1).count(directories);
     let body = (0..directories).fold(body, |body, at| body.bytes(&[u8::try_from(at + 1).unwrap(); 16]));
     let body = body.bytes(&[3]).count(1).text("PLAINTEXT").text(host).bytes(&port.to_be_bytes()).i16(0).end();
     body.text("1.0").bytes(&[0]).end()
@@ -87,7 +87,7 @@ fn assert_alone(broker: &mut Broker) {
 
 #[test]
 fn a_node_without_a_usable_address_is_refused() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     for (what, body) in [
         ("no host", join("", 9092, 1)),
         ("a host with a blank", join("a b", 9092, 1)),
@@ -104,18 +104,19 @@ fn a_node_without_a_usable_address_is_refused() {
 
 #[test]
 fn shortened_requests_close_the_connection() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let own = listener.local_addr().unwrap();
-    let messages = Body::default().bytes(&[1; 16]).i16(0).i32(1).bytes(&[1; 16]).end().i32(1).bytes(&[2; 16]).end();
+    let messages =
+        RequestBody::default().bytes(&[1; 16]).i16(0).i32(1).bytes(&[1; 16]).end().i32(1).bytes(&[2; 16]).end();
     let whole = [
         (JOIN_CLUSTER, join("127.0.0.1", own.port(), 1)),
         (QUORUM_MESSAGES, messages.count(1).text("message").end()),
-        (NODE_STATE, Body::default().i16(1).bytes(&[0; 16]).i32(-1).bytes(&[3; 16]).end()),
-        (REMOVE_RAFT_VOTER, Body::default().bytes(&[0]).i32(9).bytes(&[9; 16]).end()),
+        (NODE_STATE, RequestBody::default().i16(1).bytes(&[0; 16]).i32(-1).bytes(&[3; 16]).end()),
+        (REMOVE_RAFT_VOTER, RequestBody::default().bytes(&[0]).i32(9).bytes(&[9; 16]).end()),
     ];
-    for (api_key, Body(body)) in whole {
+    for (api_key, RequestBody(body)) in whole {
         for len in 0..body.len() {
             assert_eq!(send(&broker, api_key, 0, &body[..len], 0), None, "API {api_key} with {len} bytes");
         }
@@ -126,19 +127,20 @@ fn shortened_requests_close_the_connection() {
 
 #[test]
 fn requests_of_strange_nodes_get_errors() {
-    let Some(mut broker) = Broker::try_own(&[]) else { return };
+    let mut broker = Broker::own(&[]);
     let throttle_time = 4;
-    let registration = Body::default().i32(9).text("AAAAAAAAAAAAAAAAAAAAAQ").bytes(&[1; 16]).count(0).count(0);
+    let registration = RequestBody::default().i32(9).text("AAAAAAAAAAAAAAAAAAAAAQ").bytes(&[1; 16]).count(0).count(0);
     let registration = registration.bytes(&[0, 0]).count(0).i64(-1).end();
-    let heartbeat = Body::default().i32(9).i64(5).i64(5).bytes(&[0, 0]).end();
-    let voter = Body::default().bytes(&[0]).i32(1000).i32(9).bytes(&[9; 16]).count(0);
-    let update = Body::default().bytes(&[0]).i32(-1).i32(9).bytes(&[9; 16]).count(0).i16(0).i16(1).end().end();
-    let strange = Body::default().bytes(&[1; 16]).i16(0).i32(1).bytes(&[1; 16]).end().i32(1).bytes(&[2; 16]).end();
+    let heartbeat = RequestBody::default().i32(9).i64(5).i64(5).bytes(&[0, 0]).end();
+    let voter = RequestBody::default().bytes(&[0]).i32(1000).i32(9).bytes(&[9; 16]).count(0);
+    let update = RequestBody::default().bytes(&[0]).i32(-1).i32(9).bytes(&[9; 16]).count(0).i16(0).i16(1).end().end();
+    let strange =
+        RequestBody::default().bytes(&[1; 16]).i16(0).i32(1).bytes(&[1; 16]).end().i32(1).bytes(&[2; 16]).end();
     for (api_key, version, body, skipped) in [
         (BROKER_REGISTRATION, 4, registration, throttle_time),
         (BROKER_HEARTBEAT, 0, heartbeat, throttle_time),
         (ADD_RAFT_VOTER, 0, voter.end(), throttle_time),
-        (REMOVE_RAFT_VOTER, 0, Body::default().bytes(&[0]).i32(9).bytes(&[9; 16]).end(), throttle_time),
+        (REMOVE_RAFT_VOTER, 0, RequestBody::default().bytes(&[0]).i32(9).bytes(&[9; 16]).end(), throttle_time),
         (UPDATE_RAFT_VOTER, 0, update, throttle_time),
         (QUORUM_MESSAGES, 0, strange.count(1).text("no message").end(), 0),
     ] {

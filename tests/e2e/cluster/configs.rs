@@ -26,21 +26,20 @@ fn await_value(connection: &mut Connection, resource_type: i8, name: &str, key: 
         .with_resource_name(text(name))
         .with_configuration_keys(Some(vec![text(key)]));
     let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
-    let begun = std::time::Instant::now();
-    loop {
+    testkit::wait_for_ok(|| {
         let response = connection.call(4, &request);
         let found = response.results[0].configs.first().and_then(|config| config.value.clone());
         if found.as_deref() == Some(value) {
-            return;
+            return Ok(());
         }
-        assert!(begun.elapsed() < crate::harness::PATIENCE, "{key} of {name} is {found:?}");
-    }
+        Err(format!("{key} of {name} is {found:?}"))
+    })
 }
 
 /// Clients send the configs and the loggers of a broker to that broker, which may not be the controller.
 #[test]
 fn each_node_takes_changes_of_its_own_configs_and_loggers() {
-    let Some(nodes) = cluster_of(2) else { return };
+    let nodes = cluster_of(2);
     let mut second = Connection::open(&nodes[1]);
     let change = |resource_type, name: &str, key: &str, value: &str| {
         let config = AlterableConfig::default().with_name(text(key)).with_value(Some(text(value)));

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::{broker_ids, until};
 use crate::cli::ottla;
-use crate::harness::{Broker, PATIENCE, ottla_binary};
+use crate::harness::{Broker, ottla_binary};
 use crate::tools::{output_of, run};
 
 /// The options of a node that is only a controller.
@@ -26,12 +26,10 @@ fn http_address(node: &Broker) -> String {
 
 #[test]
 fn a_controller_decides_and_gets_no_partitions() {
-    let Some(mut controller) = Broker::try_own(&[&CONTROLLER[..], &["--metrics", "127.0.0.1:0"]].concat()) else {
-        return;
-    };
+    let mut controller = Broker::own(&[&CONTROLLER[..], &["--metrics", "127.0.0.1:0"]].concat());
     let address = controller.bootstrap().to_owned();
     let join = ["--set", "process.roles=broker", "--join", &address];
-    let (Some(one), Some(two)) = (Broker::try_own(&join), Broker::try_own(&join)) else { return };
+    let (one, two) = (Broker::own(&join), Broker::own(&join));
     let cluster = until(&one, &["cluster"], |cluster| broker_ids(cluster) == [2, 3]);
     assert_eq!((&cluster["controller"], &cluster["controllers_only"][0]["address"]), (&json!(1), &json!(address)));
     output_of(&mut ottla(&two, &["topic", "create", "t", "--partitions", "6", "--replication-factor", "2"]), b"");
@@ -55,15 +53,15 @@ fn a_controller_decides_and_gets_no_partitions() {
         CONTROLLER.map(|option| if option.starts_with("listeners=") { there.clone() } else { option.to_owned() });
     controller.set_options(options.to_vec());
     controller.start_again();
-    let begun = std::time::Instant::now();
-    while !run(&mut ottla(&two, &["topic", "create", "u", "--if-not-exists"]), b"").status.success() {
-        assert!(begun.elapsed() < PATIENCE, "the brokers don't find the controller");
-    }
+    assert_eventually!(
+        run(&mut ottla(&two, &["topic", "create", "u", "--if-not-exists"]), b"").status.success(),
+        "the brokers don't find the controller"
+    );
 }
 
 #[test]
 fn logs_wait_while_their_node_is_only_a_controller() {
-    let Some(mut node) = Broker::try_own(&[]) else { return };
+    let mut node = Broker::own(&[]);
     output_of(&mut ottla(&node, &["topic", "create", "kept"]), b"");
     output_of(&mut ottla(&node, &["produce", "kept"]), b"a\nb\n");
     node.stop();

@@ -9,7 +9,7 @@ use crate::tools::output_of;
 
 #[test]
 fn a_second_node_joins_with_one_option_and_gets_new_partitions() {
-    let Some(nodes) = cluster_of(2) else { return };
+    let nodes = cluster_of(2);
     let (one, two) = (&nodes[0], &nodes[1]);
     let cluster = shown(one, &["cluster"]);
     assert_eq!(broker_ids(&cluster), [1, 2]);
@@ -34,12 +34,12 @@ fn a_second_node_joins_with_one_option_and_gets_new_partitions() {
 
 #[test]
 fn the_third_node_makes_three_controllers() {
-    let Some(nodes) = cluster_of(2) else { return };
+    let nodes = cluster_of(2);
     let voters = |value: &serde_json::Value| {
         value["replicas"].as_array().unwrap().iter().filter(|replica| replica["role"] == "voter").count()
     };
     assert_eq!(voters(&shown(&nodes[1], &["cluster", "quorum"])), 1, "two controllers tolerate no failure");
-    let Some(third) = Broker::try_own(&["--join", nodes[1].bootstrap()]) else { return };
+    let third = Broker::own(&["--join", nodes[1].bootstrap()]);
     let quorum = until(&third, &["cluster", "quorum"], |quorum| voters(quorum) == 3);
     assert_eq!(quorum["leader"], 1);
     assert_eq!(broker_ids(&shown(&third, &["cluster"])), [1, 2, 3]);
@@ -47,7 +47,7 @@ fn the_third_node_makes_three_controllers() {
 
 #[test]
 fn each_node_comes_back_with_its_id_and_its_records() {
-    let Some(mut nodes) = cluster_of(3) else { return };
+    let mut nodes = cluster_of(3);
     let topic = unique("kept");
     output_of(&mut ottla(&nodes[0], &["topic", "create", &topic, "--partitions", "3"]), b"");
     for (at, lines) in ["a\nb\n", "c\nd\n", "e\nf\n"].into_iter().enumerate() {

@@ -1,15 +1,13 @@
 //! Tests of what `ottla cluster`, the metrics and `/ready` say about a cluster that is not well.
 
-use std::time::Instant;
-
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::{cluster_of, shown, until};
 use crate::cli::{json_lines, ottla};
-use crate::harness::{Broker, PATIENCE, ottla_binary, serve};
-use crate::operators::http::{address_in, get, scrape};
-use crate::replicas::Nodes;
+use crate::harness::{Broker, ottla_binary, serve};
+use crate::operations::http::{address_in, get, scrape};
+use crate::replication::Nodes;
 use crate::tools::{output_of, run};
 
 const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
@@ -22,15 +20,14 @@ fn ended(node: &Broker, args: &[&str]) -> (Option<i32>, String) {
 
 /// Waits until `ottla cluster` fails, and returns the overview that it has printed with its error message.
 fn until_failure(node: &Broker) -> (Value, String) {
-    let begun = Instant::now();
-    loop {
+    testkit::wait_for_ok(|| {
         let ended = run(&mut ottla(node, &["cluster", "--json"]), b"");
         let said = String::from_utf8(ended.stderr).unwrap();
         if ended.status.code() == Some(1) {
-            return (json_lines(&ended.stdout).remove(0), said);
+            return Ok((json_lines(&ended.stdout).remove(0), said));
         }
-        assert!(begun.elapsed() < PATIENCE, "`ottla cluster` ends with {}: {said}", ended.status);
-    }
+        Err(format!("`ottla cluster` ends with {}: {said}", ended.status))
+    })
 }
 
 /// Returns the address of the HTTP endpoint of the node's latest process.
@@ -39,10 +36,11 @@ fn http(node: &Broker) -> String {
 }
 
 fn until_metric(node: &Broker, name: &str, is_reached: impl Fn(f64) -> bool) {
-    let begun = Instant::now();
-    while !scrape(&http(node)).value(name, &[]).is_some_and(&is_reached) {
-        assert!(begun.elapsed() < PATIENCE, "{name} is {:?}", scrape(&http(node)).value(name, &[]));
-    }
+    assert_eventually!(
+        scrape(&http(node)).value(name, &[]).is_some_and(&is_reached),
+        "{name} is {:?}",
+        scrape(&http(node)).value(name, &[])
+    );
 }
 
 fn until_check_passes(node: &Broker) {
@@ -52,7 +50,7 @@ fn until_check_passes(node: &Broker) {
 /// One node is killed and one is frozen. Node 4 has no vote, so Raft never tells it that its leader is gone.
 #[test]
 fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata() {
-    let Some(mut nodes) = Nodes::start_with(4, &METRICS) else { return };
+    let mut nodes = Nodes::start_with(4, &METRICS);
     nodes.create("watched", &["--partitions", "4"]);
     until_check_passes(nodes.node(1));
     until_metric(nodes.node(4), "ottla_quorum_has_leader", |value| value == 1.0);
@@ -86,7 +84,7 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
 /// The node serves no other request before it has found a controller.
 #[test]
 fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {
-    let Some(mut nodes) = Nodes::start(3) else { return };
+    let mut nodes = Nodes::start(3);
     (1..=3).for_each(|id| nodes.node_mut(id).kill());
     let mut waiting = serve(&nodes.node(1).data_dir(), &["--listen", nodes.node(1).bootstrap()]);
     let mut waiting = waiting.stderr(std::process::Stdio::null()).spawn().unwrap();
@@ -99,7 +97,7 @@ fn a_node_that_starts_without_a_quorum_tells_for_whom_it_waits() {
 
 #[test]
 fn the_description_of_a_topic_warns_without_a_quorum() {
-    let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
+    let mut nodes = Nodes::start_with(3, &METRICS);
     let topic = nodes.create("described", &["--partitions", "3"]);
     assert!(nodes.node_mut(3).stop().success());
     assert!(nodes.node_mut(2).stop().success());
@@ -111,12 +109,12 @@ fn the_description_of_a_topic_warns_without_a_quorum() {
 /// A killed node without a broker changes no metadata, so its copy stays complete.
 #[test]
 fn a_dead_controller_is_down_and_not_caught_up() {
-    let Some(mut nodes) = Nodes::start(2) else { return };
+    let mut nodes = Nodes::start(2);
     let controller =
         ["process.roles=controller", "controller.listener.names=CONTROLLER", "listeners=CONTROLLER://127.0.0.1:0"];
     let mut options: Vec<&str> = controller.iter().flat_map(|setting| ["--set", setting]).collect();
     options.extend(["--join", nodes.node(1).bootstrap()]);
-    nodes.add(Broker::try_own(&options).unwrap());
+    nodes.add(Broker::own(&options));
     until_check_passes(nodes.node(1));
     let (code, said) = ended(nodes.node(1), &["cluster", "remove", "3"]);
     assert!(code == Some(1) && said.contains("node 3 is running"), "{said}");
@@ -130,7 +128,7 @@ fn a_dead_controller_is_down_and_not_caught_up() {
 
 #[test]
 fn a_broker_that_became_a_controller_alone_is_not_down() {
-    let Some(mut nodes) = Nodes::start(3) else { return };
+    let mut nodes = Nodes::start(3);
     nodes.create("left", &["--partitions", "3", "--replication-factor", "2"]);
     assert!(nodes.node_mut(3).stop().success());
     let listener = format!("listeners=CONTROLLER://{}", nodes.node(3).bootstrap());
@@ -147,7 +145,7 @@ fn a_broker_that_became_a_controller_alone_is_not_down() {
 
 #[test]
 fn a_refused_drain_changes_nothing_and_a_cordoned_node_gets_its_replicas_back_on_a_new_disk() {
-    let Some(mut nodes) = Nodes::start_with(3, &METRICS) else { return };
+    let mut nodes = Nodes::start_with(3, &METRICS);
     let topic = nodes.create("kept", &["--partitions", "2"]);
     nodes.ottla(&["produce", &topic], "a\nb\n");
     assert_eq!(ended(nodes.node(1), &["cluster", "drain", "3"]).0, Some(1));
@@ -171,7 +169,7 @@ fn a_refused_drain_changes_nothing_and_a_cordoned_node_gets_its_replicas_back_on
 
 #[test]
 fn a_node_whose_replicas_are_all_offline_is_not_ready() {
-    let Some(mut nodes) = Nodes::start_with(2, &METRICS) else { return };
+    let mut nodes = Nodes::start_with(2, &METRICS);
     let topic = nodes.create("blocked", &["--replication-factor", "2"]);
     assert!(nodes.node_mut(2).stop().success());
     let segment = nodes.node(2).partition_dir(&topic, 0).join("00000000000000000000.log");
@@ -186,7 +184,7 @@ fn a_node_whose_replicas_are_all_offline_is_not_ready() {
 
 #[test]
 fn a_value_that_is_not_in_force_is_reported_with_the_command_that_changes_it() {
-    let Some(mut nodes) = cluster_of(2) else { return };
+    let mut nodes = cluster_of(2);
     assert!(nodes[1].stop().success());
     nodes[1].set_options(vec!["--set".to_owned(), "min.insync.replicas=2".to_owned()]);
     nodes[1].start_again_there();
@@ -207,7 +205,7 @@ fn a_value_that_is_not_in_force_is_reported_with_the_command_that_changes_it() {
 
 #[test]
 fn hints_fit_a_cluster_with_a_node_that_is_down() {
-    let Some(mut nodes) = Nodes::start(3) else { return };
+    let mut nodes = Nodes::start(3);
     let topic = nodes.create("single", &["--partitions", "3", "--replication-factor", "1"]);
     let lost = nodes.partitions(&topic).iter().find(|partition| partition.leader == 3).unwrap().index.to_string();
     assert!(nodes.node_mut(3).stop().success());

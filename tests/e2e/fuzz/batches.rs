@@ -3,11 +3,11 @@
 
 use super::mutate::{Run, mutate};
 use super::random::Random;
-use super::{CASES_PER_BROKER, Scene};
+use super::{CASES_PER_BROKER, FuzzFixture};
 use crate::batch::{self, HEADER_LEN, Identity, Record};
+use crate::client_library::{block_on, connect, try_read_all};
 use crate::codecs;
 use crate::harness::Broker;
-use crate::library::{block_on, connect, try_read_all};
 use crate::raw::Connection;
 
 /// The position in a batch header of the byte whose lowest bits are the id of the compression codec.
@@ -34,7 +34,7 @@ fn accepted_damaged_batches_can_be_read() {
     let run = Run::new("batches", 8_000);
     let (mut taken, mut cases) = (0, run.each());
     while cases.len() > 0 {
-        let Some(scene) = Scene::start() else { return };
+        let scene = FuzzFixture::start();
         let mut connection = Connection::open(&scene.broker);
         for (topic, configs, _) in TOPICS {
             connection.create_topic_with(topic, 1, &[&KEPT, configs].concat());

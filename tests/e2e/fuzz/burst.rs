@@ -16,13 +16,13 @@ const LONGEST_WAIT_MS: u32 = 3;
 
 /// The type and the version of a request that a test generates at random.
 #[derive(Clone, Copy)]
-pub struct Target {
+pub struct ApiVersion {
     pub subject: &'static Subject,
     pub version: i16,
 }
 
 /// A generated request, which may be damaged. The test sends several of them at once.
-pub struct Shot {
+pub struct FuzzRequest {
     pub payload: Vec<u8>,
     /// The wrong size to send in front of the request; `None` for its real size.
     pub false_size: Option<i32>,
@@ -39,11 +39,11 @@ pub enum BurstEnd {
     Closed,
 }
 
-impl Shot {
+impl FuzzRequest {
     /// Returns a random request of type and version `target`. Half of them are undamaged. Of the others, one in eight has a
     /// damaged header, and one in 64 a wrong size.
-    pub fn draw(random: &mut Random, target: Target, correlation_id: i32) -> Shot {
-        let Target { subject, version } = target;
+    pub fn draw(random: &mut Random, target: ApiVersion, correlation_id: i32) -> FuzzRequest {
+        let ApiVersion { subject, version } = target;
         // Versions that the broker lists but refuses have no body of their own, so they get that of the lowest valid version.
         let mut body = (subject.random)(random, version.max(subject.versions.min)).bytes;
         let damaged = random.below(2) == 0;
@@ -55,7 +55,7 @@ impl Shot {
         }
         let header = header(target, correlation_id);
         let is_valid = subject.versions.contains(version) && (subject.accepts)(&body, version);
-        let whole = Shot { payload: [&header[..], &body].concat(), false_size: None, is_valid };
+        let whole = FuzzRequest { payload: [&header[..], &body].concat(), false_size: None, is_valid };
         match damaged {
             true if random.below(64) == 0 => whole.with_false_size(random),
             true if random.below(8) == 0 => whole.with_damaged_header(random, header.len()),
@@ -63,7 +63,7 @@ impl Shot {
         }
     }
 
-    fn with_false_size(mut self, random: &mut Random) -> Shot {
+    fn with_false_size(mut self, random: &mut Random) -> FuzzRequest {
         let len = self.payload.len() as i32;
         self.false_size = Some(random.pick(&[-1, 0, 1, 7, len - 1, len + 1, len + 100, 100 << 20, i32::MAX, i32::MIN]));
         self.is_valid = false;
@@ -72,11 +72,11 @@ impl Shot {
 
     /// Damages the request's header, its first `len` bytes, unless that makes the request a Fetch, whose random body may specify
     /// a long wait.
-    fn with_damaged_header(self, random: &mut Random, len: usize) -> Shot {
+    fn with_damaged_header(self, random: &mut Random, len: usize) -> FuzzRequest {
         let payload = [&mutate(random, &self.payload[..len])[..], &self.payload[len..]].concat();
         match payload.first_chunk().copied().map(i16::from_be_bytes) {
             Some(key) if key == ApiKey::FETCH.0 => self,
-            _ => Shot { payload, false_size: None, is_valid: false },
+            _ => FuzzRequest { payload, false_size: None, is_valid: false },
         }
     }
 
@@ -111,8 +111,8 @@ fn shorten_wait(version: i16, body: &mut [u8]) {
     }
 }
 
-fn header(target: Target, correlation_id: i32) -> Vec<u8> {
-    let Target { subject, version } = target;
+fn header(target: ApiVersion, correlation_id: i32) -> Vec<u8> {
+    let ApiVersion { subject, version } = target;
     let mut header = [subject.key.0.to_be_bytes(), version.to_be_bytes()].concat();
     header.extend(correlation_id.to_be_bytes());
     header.extend([0, 4]);
@@ -125,8 +125,8 @@ fn header(target: Target, correlation_id: i32) -> Vec<u8> {
 
 /// Sends the requests `shots` at once, or one time in eight in several pieces, and checks the responses. One time in 32 it
 /// returns without reading them.
-pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[Shot]) -> BurstEnd {
-    let mut bytes: Vec<u8> = shots.iter().flat_map(Shot::framed).collect();
+pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[FuzzRequest]) -> BurstEnd {
+    let mut bytes: Vec<u8> = shots.iter().flat_map(FuzzRequest::framed).collect();
     bytes.extend(framed(0, LAST, &ApiVersionsRequest::default()));
     let pieces = if random.below(8) == 0 { 2 + random.below(4) } else { 1 };
     for piece in bytes.chunks(bytes.len().div_ceil(pieces)) {
@@ -144,7 +144,7 @@ pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[Sho
         let answered = i32::from_be_bytes(*frame.first_chunk().expect("a response must have a correlation id"));
         let place = shots[next..].iter().position(|shot| shot.head().is_some_and(|(.., id)| id == answered));
         let skipped = place.unwrap_or(shots.len() - next);
-        let silent = shots[next..next + skipped].iter().all(Shot::may_be_silent);
+        let silent = shots[next..next + skipped].iter().all(FuzzRequest::may_be_silent);
         assert!(silent, "a response is missing before the one with correlation id {answered}");
         if place.is_none() {
             assert_eq!(answered, LAST, "the broker responded to a request that was not sent");
@@ -167,7 +167,7 @@ fn drain(connection: &mut Connection) -> BurstEnd {
     BurstEnd::Closed
 }
 
-fn check_answer(shot: &Shot, frame: &[u8]) {
+fn check_answer(shot: &FuzzRequest, frame: &[u8]) {
     let (key, version, _) = shot.head().expect("a request with a response must have a header");
     let response = SUBJECTS.iter().find(|subject| subject.key == key && subject.name.ends_with("Response"));
     let response = response.unwrap_or_else(|| panic!("the broker responded to API {key:?}, which it does not support"));

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 
-use super::burst::{BurstEnd, Shot, Target, send_burst};
+use super::burst::{ApiVersion, BurstEnd, FuzzRequest, send_burst};
 use super::mutate::{Case, Run};
 use super::random::{LONG, Random, Words};
 use super::subject::SUBJECTS;
-use super::{CASES_PER_BROKER, Scene};
+use super::{CASES_PER_BROKER, FuzzFixture};
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
 use crate::codecs;
@@ -25,7 +25,7 @@ fn mutated_requests_are_answered_or_the_connection_is_closed() {
     let (mut answers, mut closes, mut answered) = (0, 0, BTreeSet::new());
     let (mut targets, mut cases) = (Vec::new(), run.each());
     while cases.len() > 0 {
-        let Some(scene) = Scene::start() else { return };
+        let scene = FuzzFixture::start();
         targets = all_targets(&scene.broker);
         let words = words(&scene.broker);
         let mut connection = Connection::open(&scene.broker);
@@ -63,25 +63,25 @@ const BETWEEN_NODES: [i16; 8] = [62, 63, 80, 81, 82, 20_002, 20_003, 20_004];
 
 /// Returns the type and version of every request in the broker's ApiVersions response, so that the test covers a new API by
 /// itself. Leaves out [`BETWEEN_NODES`].
-fn all_targets(broker: &Broker) -> Vec<Target> {
+fn all_targets(broker: &Broker) -> Vec<ApiVersion> {
     let served = Connection::open(broker).api_versions();
     let served = served.into_iter().filter(|(key, ..)| !BETWEEN_NODES.contains(key));
     let targets = served.flat_map(|(key, min, max)| {
         let request = SUBJECTS.iter().find(|subject| subject.key.0 == key && subject.name.ends_with("Request"));
         let subject = request.unwrap_or_else(|| panic!("API {key} has no row in subject.rs"));
-        (min..=max).map(move |version| Target { subject, version })
+        (min..=max).map(move |version| ApiVersion { subject, version })
     });
     targets.collect()
 }
 
 /// Returns a random request for `target`. In one case of four, up to three requests for other random targets follow. All are
 /// noted in `case`, which prints them if the test fails.
-fn shots(case: &mut Case, random: &mut Random, targets: &[Target], target: Target) -> Vec<Shot> {
-    let mut shots = vec![Shot::draw(random, target, 1)];
+fn shots(case: &mut Case, random: &mut Random, targets: &[ApiVersion], target: ApiVersion) -> Vec<FuzzRequest> {
+    let mut shots = vec![FuzzRequest::draw(random, target, 1)];
     let more = random.below(4) * usize::from(random.below(4) == 0);
     for id in 2..2 + more as i32 {
         let target = random.pick(targets);
-        shots.push(Shot::draw(random, target, id));
+        shots.push(FuzzRequest::draw(random, target, id));
     }
     for shot in &shots {
         case.note(format!("request (size {:?})", shot.false_size), &shot.payload);

@@ -1,8 +1,6 @@
 //! Tests of group requests with invalid fields, from unknown members, or at the wrong time, such as a commit during a rebalance.
 //! The broker must refuse each with Kafka's error.
 
-use std::time::Instant;
-
 use kafka_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use kafka_protocol::messages::{
     ConsumerGroupHeartbeatRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, OffsetDeleteRequest,
@@ -12,7 +10,7 @@ use kafka_protocol::messages::{
 use super::member::{Member, committed, group_id, text};
 use super::{AT_ONCE, broker};
 use crate::calls::topic_name;
-use crate::harness::{Broker, PATIENCE, unique};
+use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name};
 
 #[test]
@@ -34,7 +32,7 @@ fn an_empty_group_id_is_refused() {
 #[test]
 fn invalid_join_requests_are_refused() {
     let topic = unique("joins");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     let good = member.join_request();
     let bad = [
@@ -57,7 +55,7 @@ fn invalid_join_requests_are_refused() {
 #[test]
 fn unknown_members_and_generations_are_refused() {
     let topic = unique("members");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     let me = member.id.to_string();
@@ -82,7 +80,7 @@ fn unknown_members_and_generations_are_refused() {
 #[test]
 fn invalid_commits_are_refused() {
     let topic = unique("commits");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut simple = Member::open(&broker, "g");
     assert_eq!(simple.commit_with(8, &topic, 0, 1, &"x".repeat(4097)), "OffsetMetadataTooLarge");
     assert_eq!(simple.commit_with(8, &topic, 0, 1, &"x".repeat(4096)), "None");
@@ -96,7 +94,7 @@ fn invalid_commits_are_refused() {
 
 #[test]
 fn a_full_group_refuses_new_members() {
-    let Some(broker) = Broker::try_own(&[&AT_ONCE[..], &["--set", "group.max.size=1"]].concat()) else { return };
+    let broker = Broker::own(&[&AT_ONCE[..], &["--set", "group.max.size=1"]].concat());
     let mut member = Member::open(&broker, "g");
     member.join();
     let other = Member::open(&broker, "g").join_request();
@@ -109,7 +107,7 @@ fn a_full_group_refuses_new_members() {
 #[test]
 fn a_static_member_is_fenced_when_its_instance_id_joins_again() {
     let topic = unique("static");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut first = Member::open(&broker, "g");
     let request = first.join_request().with_group_instance_id(Some(text("one")));
     let joined = first.connection.call(9, &request);
@@ -137,7 +135,7 @@ fn a_static_member_is_fenced_when_its_instance_id_joins_again() {
 #[test]
 fn commits_are_refused_until_the_group_has_its_assignment() {
     let topic = unique("waits");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut leader = Member::open(&broker, "g");
     leader.join();
     assert_eq!(leader.commit(&topic, 0, 1), "RebalanceInProgress");
@@ -148,10 +146,7 @@ fn commits_are_refused_until_the_group_has_its_assignment() {
     let mut other = Member::open(&broker, "g");
     other.take_id();
     other.send_join();
-    let deadline = Instant::now() + PATIENCE;
-    while leader.heartbeat() != "RebalanceInProgress" {
-        assert!(Instant::now() < deadline, "the second member did not start a rebalance");
-    }
+    assert_eventually!(leader.heartbeat() == "RebalanceInProgress", "the second member did not start a rebalance");
     // A member that has not joined the new generation yet can still commit its offsets.
     assert_eq!(leader.commit(&topic, 0, 2), "None");
 }
@@ -159,7 +154,7 @@ fn commits_are_refused_until_the_group_has_its_assignment() {
 #[test]
 fn an_unreadable_subscription_prevents_only_the_upgrade_of_the_group() {
     let topic = unique("garbage");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     let me = member.id.to_string();
@@ -178,7 +173,7 @@ fn an_unreadable_subscription_prevents_only_the_upgrade_of_the_group() {
 #[test]
 fn offsets_of_a_subscribed_topic_cannot_be_deleted() {
     let topic = unique("subscribed");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     let mut metadata = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
     metadata.extend_from_slice(topic.as_bytes());
@@ -199,7 +194,7 @@ fn offsets_of_a_subscribed_topic_cannot_be_deleted() {
 #[test]
 fn a_group_with_members_cannot_be_deleted() {
     let topic = unique("kept");
-    let Some(broker) = broker(&topic) else { return };
+    let broker = broker(&topic);
     let mut member = Member::open(&broker, "g");
     member.join();
     let request = kafka_protocol::messages::DeleteGroupsRequest::default().with_groups_names(vec![group_id("g")]);

@@ -1,8 +1,5 @@
 //! Tests of large groups and of large requests about groups, which Apache Kafka takes.
 
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
-
 use kafka_protocol::messages::OffsetFetchRequest;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 
@@ -10,14 +7,14 @@ use super::member::{Member, group_id};
 use super::{broker, find_coordinator};
 use crate::calls::commit_request;
 use crate::cli::ottla;
-use crate::harness::{Broker, PATIENCE};
+use crate::harness::Broker;
 use crate::raw::{Connection, error_name};
 use crate::tools::output_of;
 
 /// Operators raise this config of the topic when the record of a group has become too large.
 #[test]
 fn a_group_may_be_as_large_as_max_message_bytes_of_the_offsets_topic() {
-    let Some(broker) = broker("t") else { return };
+    let broker = broker("t");
     let mut member = Member::open(&broker, "large");
     find_coordinator(&mut member.connection, "large");
     member.subscription = vec![0; 1_500_000].into();
@@ -28,11 +25,7 @@ fn a_group_may_be_as_large_as_max_message_bytes_of_the_offsets_topic() {
         &mut ottla(&broker, &["topic", "alter", "__consumer_offsets", "--set", "max.message.bytes=2000000"]),
         b"",
     );
-    let deadline = Instant::now() + PATIENCE;
-    while join() != "MemberIdRequired" {
-        assert!(Instant::now() < deadline, "the member is still refused");
-        park_timeout(Duration::from_millis(20));
-    }
+    assert_eventually!(join() == "MemberIdRequired", "the member is still refused");
     member.join();
     let id = member.id.to_string();
     assert_eq!(member.sync(&[(&id, "all")]), Ok("all".to_owned()));
@@ -42,7 +35,7 @@ fn a_group_may_be_as_large_as_max_message_bytes_of_the_offsets_topic() {
 #[test]
 fn one_response_has_the_offsets_of_all_groups() {
     const PARTITIONS: i32 = 200;
-    let Some(broker) = Broker::try_own(&["--set", "offsets.topic.num.partitions=1"]) else { return };
+    let broker = Broker::own(&["--set", "offsets.topic.num.partitions=1"]);
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", PARTITIONS);
     find_coordinator(&mut connection, "any");

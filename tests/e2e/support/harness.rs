@@ -49,9 +49,14 @@ pub struct Place {
 impl Broker {
     /// Starts a broker with default settings, or uses the one that `OTTLA_TEST_BOOTSTRAP` names.
     pub fn start() -> Broker {
+        Broker::start_with(&[])
+    }
+
+    /// Starts a broker like [`Broker::start`]. The test must also pass without `options`, which a running broker doesn't get.
+    pub fn start_with(options: &[&str]) -> Broker {
         match outside() {
             Some(bootstrap) => Broker::at(bootstrap),
-            None => Broker::launch(&[]),
+            None => Broker::launch(options),
         }
     }
 
@@ -87,6 +92,7 @@ impl Broker {
 
     /// Starts a broker like [`Broker::own`] at another place.
     pub fn own_at(place: Place, options: &[&str]) -> Broker {
+        require_own_broker();
         Broker::launch_in(home(), place, options.iter().map(|&option| option.to_owned()).collect())
     }
 
@@ -97,16 +103,6 @@ impl Broker {
         let dirs = names.iter().flat_map(|name| ["--data".to_owned(), home.path().join(name).display().to_string()]);
         let options = dirs.chain(options.iter().map(|&option| option.to_owned())).collect();
         Broker::launch_in(home, Place::default(), options)
-    }
-
-    /// Starts a broker like [`Broker::own`].
-    pub fn try_own(options: &[&str]) -> Option<Broker> {
-        Some(Broker::own(options))
-    }
-
-    /// Starts a broker like [`Broker::with_dirs`].
-    pub fn try_with_dirs(names: &[&str], options: &[&str]) -> Option<Broker> {
-        Some(Broker::with_dirs(names, options))
     }
 
     /// Starts the `ottla` binary on `data`, the data directory of another broker that has stopped, and at its address.
@@ -326,6 +322,13 @@ pub fn ottla_binary() -> &'static str {
     let path = GIVEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_ottla"));
     assert!(Path::new(path).is_absolute(), "OTTLA_BINARY must be an absolute path, not `{path}`");
     path
+}
+
+/// Ends the test as not run unless the binary under test is an optimized one. A binary that `OTTLA_BINARY` names counts as one.
+pub fn require_optimized_binary() {
+    if cfg!(debug_assertions) && ottla_binary() == env!("CARGO_BIN_EXE_ottla") {
+        testkit::cannot_run("OTTLA_BINARY must name an optimized build");
+    }
 }
 
 /// Ends the test as not run if the tests are to use a broker that already runs.

@@ -1,14 +1,10 @@
 //! Tests of transactions in a compacted topic with three replicas, each of which compacts its own log.
 
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
-
-use super::view::View;
+use super::partition_view::PartitionView;
 use super::writer::{Writer, coordinator_of};
 use crate::batch::Record;
-use crate::harness::PATIENCE;
 use crate::raw::Connection;
-use crate::replicas::Nodes;
+use crate::replication::Nodes;
 
 /// The smallest segments that Kafka allows. The log cleaner waits until the test removes the lag.
 const CONFIGS: [&str; 4] = [
@@ -25,23 +21,23 @@ const FILLING: usize = 6;
 /// The views of a partition that consumers of committed records and of all records have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Views {
-    committed: View,
-    all: View,
+    committed: PartitionView,
+    all: PartitionView,
 }
 
 /// A compacted topic on three nodes, and what its records were before any compaction.
-struct Rows {
+struct CompactedTopic {
     nodes: Nodes,
     topic: String,
 }
 
-impl Rows {
-    fn create() -> Option<Rows> {
-        let nodes = Nodes::start_with(3, &["--set", "log.cleaner.backoff.ms=20"])?;
+impl CompactedTopic {
+    fn create() -> CompactedTopic {
+        let nodes = Nodes::start_with(3, &["--set", "log.cleaner.backoff.ms=20"]);
         let configs = CONFIGS.iter().flat_map(|config| ["--config", config]);
         let options: Vec<&str> = ["--partitions", "1"].into_iter().chain(configs).collect();
         let topic = nodes.create("rows", &options);
-        Some(Rows { nodes, topic })
+        CompactedTopic { nodes, topic }
     }
 
     /// Connects to the coordinator of a transactional id and to the leader of the topic.
@@ -59,22 +55,21 @@ impl Rows {
     /// Waits until all three replicas show the same to consumers, and `is_reached` accepts that.
     #[track_caller]
     fn until(&self, what: &str, is_reached: impl Fn(&Views) -> bool) -> Views {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        testkit::wait_for_ok(|| {
             let views = [1, 2, 3].map(|id| self.views(id));
             if views.iter().all(|view| *view == views[0] && is_reached(view)) {
-                return views[0].clone();
+                return Ok(views[0].clone());
             }
             let sizes = views
                 .map(|Views { committed, all }| (committed.records.len(), committed.end, all.records.len(), all.end));
-            assert!(Instant::now() < deadline, "{what}: records and ends of the replicas are {sizes:?}");
-            park_timeout(Duration::from_millis(20));
-        }
+            Err(format!("{what}: records and ends of the replicas are {sizes:?}"))
+        })
     }
 
     fn views(&self, node: i32) -> Views {
         let mut connection = Connection::open(self.nodes.node(node));
-        let [all, committed] = [false, true].map(|is_committed| View::of(&mut connection, &self.topic, is_committed));
+        let [all, committed] =
+            [false, true].map(|is_committed| PartitionView::of(&mut connection, &self.topic, is_committed));
         Views { committed, all }
     }
 }
@@ -86,13 +81,13 @@ fn round(keys: std::ops::Range<usize>, name: &str) -> Vec<Record> {
     keys.map(record).collect()
 }
 
-fn has(view: &View, name: &str) -> bool {
+fn has(view: &PartitionView, name: &str) -> bool {
     view.records.values().any(|record| record.value.as_deref().is_some_and(|value| value.starts_with(name.as_bytes())))
 }
 
 /// Asserts that a compaction has changed nothing that a consumer of the topic as a table would notice, and has moved no record.
 #[track_caller]
-fn assert_same_table(before: &View, after: &View) {
+fn assert_same_table(before: &PartitionView, after: &PartitionView) {
     assert_eq!(after.end, before.end);
     assert!(after.table() == before.table(), "the last values of the keys differ");
     for (offset, record) in &after.records {
@@ -103,7 +98,7 @@ fn assert_same_table(before: &View, after: &View) {
 /// Committed, aborted and open transactions are read before and after the compaction, from each replica, and after all nodes were killed.
 #[test]
 fn a_compaction_changes_no_table_that_consumers_build_from_transactions() {
-    let Some(mut rows) = Rows::create() else { return };
+    let mut rows = CompactedTopic::create();
     let (mut kept, mut dropped, mut open) = (rows.writer("kept"), rows.writer("dropped"), rows.writer("open"));
     let topic = rows.topic.clone();
     for number in 0..3 * FILLING {

@@ -1,27 +1,23 @@
 //! Tests of the exactly-once sink of Apache Flink.
 
-use std::path::Path;
 use std::process::Command;
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
 
-use super::committed;
-use crate::foreign::clients::is_fresh;
-use crate::foreign::session::installed;
-use crate::harness::{Broker, PATIENCE};
+use super::read_committed;
+use crate::foreign_clients::clients::require_fresh;
+use crate::foreign_clients::session::installed;
+use crate::harness::Broker;
 use crate::raw::Connection;
-use crate::tools::available;
+use crate::tools::require;
 
 const RECORDS: usize = 300;
 
 /// A committer that isn't chained to the writers commits their transactions over one connection of its own. If the
 /// broker refuses that, Flink only logs it: the job succeeds, and the records are lost.
-#[test]
+#[test(needs_tools)]
 fn flink_writes_each_record_once_with_a_committer_that_is_not_chained() {
-    if !is_fresh("flink", &["Sink.java"]) || !available(Path::new("java"), &["-version"]) {
-        return;
-    }
-    let Some(broker) = Broker::try_own(&["--set", "transaction.state.log.num.partitions=2"]) else { return };
+    require_fresh("flink", &["Sink.java"]);
+    require("java", &["-version"]);
+    let broker = Broker::own(&["--set", "transaction.state.log.num.partitions=2"]);
     let mut connection = Connection::open(&broker);
     connection.create_topic("numbers", 1);
     let path = format!("{}:{}/*", installed("flink").display(), installed("flink-jars/libs").display());
@@ -36,14 +32,11 @@ fn flink_writes_each_record_once_with_a_committer_that_is_not_chained() {
     assert!(ended.status.success(), "the job failed: {log}");
 
     // The markers follow the last commit.
-    let deadline = Instant::now() + PATIENCE;
-    while let (end, stable) = committed::ends(&mut connection, "numbers", 0, 0)
-        && stable < end
-    {
-        assert!(Instant::now() < deadline, "the transaction at {stable} of {end} stays open: {log}");
-        park_timeout(Duration::from_millis(20));
-    }
-    let records = committed::records(&mut connection, "numbers", 0, 0).into_iter();
+    testkit::wait_for_ok(|| match read_committed::ends(&mut connection, "numbers", 0, 0) {
+        (end, stable) if stable < end => Err(format!("the transaction at {stable} of {end} stays open: {log}")),
+        _ => Ok(()),
+    });
+    let records = read_committed::records(&mut connection, "numbers", 0, 0).into_iter();
     let found: Vec<String> = records.map(|(_, record)| String::from_utf8(record.value.unwrap()).unwrap()).collect();
     assert_eq!(found, (0..RECORDS).map(|number| number.to_string()).collect::<Vec<_>>(), "{log}");
     let markers = connection.last_stable_offset("numbers", 0) - RECORDS as i64;

@@ -5,23 +5,23 @@ use super::processing::{LIBRARY, LIBRDKAFKA, Load, coordinator};
 use crate::campaign::{cycles, seed};
 use crate::harness::Broker;
 use crate::random::Random;
-use crate::replicas::Nodes;
+use crate::replication::Nodes;
 
 /// The numbers of kills in CI, 50 together.
 const ON_ONE_NODE: usize = 30;
 const ON_THREE_NODES: usize = 20;
 
-#[test]
+#[test(needs_tools)]
 fn records_are_processed_once_while_one_node_and_its_clients_are_killed() {
     let settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3"];
     let more = ["--set", "transaction.state.log.num.partitions=3"];
-    let Some(broker) = Broker::try_own(&[&settings[..], &more].concat()) else { return };
+    let broker = Broker::own(&[&settings[..], &more].concat());
     kill(Nodes::of(vec![broker]), "transactions-one", ON_ONE_NODE);
 }
 
-#[test]
+#[test(needs_tools)]
 fn records_are_processed_once_while_leaders_coordinators_and_clients_are_killed() {
-    let Some(nodes) = Nodes::start(3) else { return };
+    let nodes = Nodes::start(3);
     kill(nodes, "transactions-three", ON_THREE_NODES);
 }
 
@@ -42,7 +42,7 @@ fn kill(mut nodes: Nodes, name: &str, in_ci: usize) {
     use Victim::{Coordinator, GroupCoordinator, Leader, Library, Librdkafka};
     let seed = seed(name);
     let mut random = Random(seed);
-    let Some(mut load) = Load::start(&nodes, seed) else { return };
+    let mut load = Load::start(&nodes, seed);
     load.await_progress();
     let (kills, has_others) = (cycles(in_ci), nodes.others(1).len() > 1);
     for round in 0..kills {

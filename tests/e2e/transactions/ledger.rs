@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use verdict::event::value_of;
 use verdict::{Entry, Event, Kind, MARKER, Phase, flags};
 
-use super::committed::is_marker;
+use super::read_committed::is_marker;
 use crate::batch;
 use crate::pen::Pen;
 use crate::random::Random;
-use crate::replicas::history::entry;
+use crate::replication::ledgers::entry;
 
 /// The number that the first output partition has in ledgers. The inputs are numbered from 0 on.
 const OUTPUTS: u32 = 1 << 16;

@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex, OnceLock};
-use std::thread::{self, JoinHandle, park_timeout};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use client::{
@@ -21,16 +21,16 @@ use tempfile::TempDir;
 use tokio::sync::Notify;
 use verdict::{Kind, Options, Phase};
 
-use super::committed;
 use super::ledger::{CommittedLedger, TransactionLedger, note_all, note_committed, note_offset};
+use super::read_committed;
 use crate::campaign::expect_valid;
+use crate::client_library::{block_on, connect};
 use crate::harness::{PATIENCE, lines_of};
-use crate::library::{block_on, connect};
 use crate::pen::{Desk, Pen};
 use crate::raw::Connection;
-use crate::replicas::Nodes;
-use crate::replicas::history::{WriterLedger, note_content};
-use crate::tools::{available, python};
+use crate::replication::Nodes;
+use crate::replication::ledgers::{WriterLedger, note_content};
+use crate::tools::{python, require};
 
 const INPUT_PARTITIONS: i32 = 4;
 const OUTPUT_PARTITIONS: i32 = 3;
@@ -38,7 +38,7 @@ const OUTPUT_PARTITIONS: i32 = 3;
 const BATCH: usize = 50;
 /// The time between two rounds in which each input partition gets a record.
 const PACE: Duration = Duration::from_millis(5);
-const LOOK_AGAIN: Duration = Duration::from_millis(5);
+const BACKOFF: Duration = Duration::from_millis(5);
 /// The time for which a client waits for records before it looks whether the load is over.
 const POLL: Duration = Duration::from_millis(100);
 
@@ -52,7 +52,7 @@ pub const LIBRDKAFKA: &str = "librdkafka";
 const PROCESSORS: [(&str, u16); 2] = [(LIBRARY, 10), (LIBRDKAFKA, 11)];
 
 /// The state that all clients share.
-struct Shared {
+struct LoadState {
     addresses: String,
     inputs: String,
     outputs: String,
@@ -74,7 +74,7 @@ struct Shared {
 
 /// The running clients. Dropping the value ends them.
 pub struct Load {
-    shared: Arc<Shared>,
+    shared: Arc<LoadState>,
     feeder: Option<JoinHandle<()>>,
     processors: Vec<JoinHandle<()>>,
     reader: Option<JoinHandle<()>>,
@@ -85,14 +85,12 @@ pub struct Load {
 }
 
 impl Load {
-    /// Creates the topics and starts the clients. Returns `None` if librdkafka is missing.
-    pub fn start(nodes: &Nodes, seed: u64) -> Option<Load> {
-        if !available(&python(), &["-c", "import confluent_kafka"]) {
-            return None;
-        }
+    /// Creates the topics and starts the clients.
+    pub fn start(nodes: &Nodes, seed: u64) -> Load {
+        require(python(), &["-c", "import confluent_kafka"]);
         let create = |name: &str, partitions: i32| nodes.create(name, &["--partitions", &partitions.to_string()]);
         let (inputs, outputs) = (create("inputs", INPUT_PARTITIONS), create("outputs", OUTPUT_PARTITIONS));
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(LoadState {
             addresses: nodes.addresses(),
             inputs,
             outputs,
@@ -106,7 +104,7 @@ impl Load {
         });
         let ledgers = tempfile::tempdir().unwrap();
         let desk = Desk::new(ledgers.path());
-        let run = |work: Box<dyn FnOnce(&Shared) + Send>| {
+        let run = |work: Box<dyn FnOnce(&LoadState) + Send>| {
             let shared = Arc::clone(&shared);
             thread::spawn(move || work(&shared))
         };
@@ -121,7 +119,7 @@ impl Load {
         ];
         let reader = run(Box::new(|shared| read_committed(shared, read)));
         let kills = desk.pen(3);
-        Some(Load { shared, feeder: Some(feeder), processors, reader: Some(reader), desk, kills, ledgers })
+        Load { shared, feeder: Some(feeder), processors, reader: Some(reader), desk, kills, ledgers }
     }
 
     /// Returns the name of the topic that the transactions write to.
@@ -133,12 +131,10 @@ impl Load {
     #[track_caller]
     pub fn await_progress(&self) {
         let committed = || [0, 1].map(|at: usize| self.shared.committed[at].load(Relaxed));
-        let (before, deadline) = (committed(), Instant::now() + PATIENCE);
-        while committed().iter().zip(before).any(|(now, before)| *now == before) {
-            let errors = || self.shared.errors.lock().unwrap().clone();
-            assert!(Instant::now() < deadline, "{before:?} transactions, now {:?}: {:?}", committed(), errors());
-            park_timeout(LOOK_AGAIN);
-        }
+        let before = committed();
+        let has_progressed = || committed().iter().zip(before).all(|(now, before)| *now != before);
+        let errors = || self.shared.errors.lock().unwrap().clone();
+        assert_eventually!(has_progressed(), "{before:?} transactions, now {:?}: {:?}", committed(), errors());
     }
 
     /// Notes in the ledgers that a process was killed.
@@ -190,20 +186,23 @@ impl Load {
     /// Waits until a group has processed all records before `ends`, and returns its committed offsets. After a long campaign the group is far
     /// behind, so only a standstill counts as a failure.
     fn until_processed(&self, nodes: &Nodes, group: &str, ends: &[i64]) -> Vec<i64> {
-        let (mut deadline, mut processed) = (Instant::now() + PATIENCE, 0);
+        let mut processed = 0;
         loop {
-            let mut coordinator = coordinator(nodes, 0, group).1;
-            let offsets = committed::offsets(&mut coordinator, group, &self.shared.inputs, INPUT_PARTITIONS);
-            if let Some(offsets) = offsets.as_ref().filter(|offsets| *offsets == ends) {
-                return offsets.clone();
+            let offsets = testkit::wait_for_ok(|| {
+                let mut coordinator = coordinator(nodes, 0, group).1;
+                match read_committed::offsets(&mut coordinator, group, &self.shared.inputs, INPUT_PARTITIONS) {
+                    Some(offsets) if offsets == ends || offsets.iter().sum::<i64>() > processed => Ok(offsets),
+                    offsets => {
+                        let errors = self.shared.errors.lock().unwrap();
+                        Err(format!("{group} has processed {offsets:?} of {ends:?}: {errors:?}"))
+                    }
+                }
+            });
+            if offsets == ends {
+                return offsets;
             }
-            let sum: i64 = offsets.iter().flatten().sum();
-            if sum > processed {
-                (deadline, processed) = (Instant::now() + PATIENCE, sum);
-            }
-            let errors = || self.shared.errors.lock().unwrap().clone();
-            assert!(Instant::now() < deadline, "{group} has processed {offsets:?} of {ends:?}: {:?}", errors());
-            park_timeout(10 * LOOK_AGAIN);
+            processed = offsets.iter().sum();
+            testkit::pass_time(10 * PACE, "the group needs the CPU to catch up");
         }
     }
 }
@@ -218,7 +217,7 @@ impl Drop for Load {
     }
 }
 
-impl Shared {
+impl LoadState {
     fn is_done(&self) -> bool {
         self.is_done.load(Relaxed)
     }
@@ -239,18 +238,16 @@ impl Shared {
 pub fn coordinator(nodes: &Nodes, kind: i8, key: &str) -> (i32, Connection) {
     let key = StrBytes::from_string(key.to_owned());
     let request = FindCoordinatorRequest::default().with_key_type(kind).with_coordinator_keys(vec![key]);
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    testkit::wait_for_ok(|| {
         let found = nodes.connection().call(4, &request).coordinators.remove(0);
         if found.error_code == 0 {
             let connection = Connection::try_to(&format!("{}:{}", found.host, found.port));
             if let Ok(connection) = connection {
-                return (*found.node_id, connection);
+                return Ok((*found.node_id, connection));
             }
         }
-        assert!(Instant::now() < deadline, "{} has no coordinator", found.key);
-        park_timeout(LOOK_AGAIN);
-    }
+        Err(format!("{} has no coordinator", found.key))
+    })
 }
 
 /// Connects to the leader of a partition, as soon as it serves the partition.
@@ -264,21 +261,20 @@ fn leader(nodes: &Nodes, topic: &str, partition: i32) -> Connection {
 
 /// Notes what an output partition has at the end, once no transaction is open. Returns the end of the committed records.
 fn note_outputs(pen: &mut Pen, nodes: &Nodes, topic: &str, partition: i32) -> i64 {
-    let (mut connection, deadline) = (leader(nodes, topic, partition), Instant::now() + PATIENCE);
-    loop {
-        let (end, stable) = committed::ends(&mut connection, topic, partition, 0);
+    let mut connection = leader(nodes, topic, partition);
+    testkit::wait_for_ok(|| {
+        let (end, stable) = read_committed::ends(&mut connection, topic, partition, 0);
         if stable == end {
             note_all(pen, partition, &connection.fetch_all(topic, partition));
-            let records = committed::records(&mut connection, topic, partition, 0);
-            return note_committed(pen, partition, stable, &records);
+            let records = read_committed::records(&mut connection, topic, partition, 0);
+            return Ok(note_committed(pen, partition, stable, &records));
         }
-        assert!(Instant::now() < deadline, "a transaction holds back {topic}-{partition} at {stable} of {end}");
-        park_timeout(LOOK_AGAIN);
-    }
+        Err(format!("a transaction holds back {topic}-{partition} at {stable} of {end}"))
+    })
 }
 
 /// Writes the records to process.
-fn feed(shared: &Shared, mut ledger: WriterLedger) {
+fn feed(shared: &LoadState, mut ledger: WriterLedger) {
     block_on(async {
         let producer = connect(&shared.addresses).await.producer(ProducerConfig::default());
         while !shared.is_fed.load(Relaxed) {
@@ -293,20 +289,20 @@ fn feed(shared: &Shared, mut ledger: WriterLedger) {
                 let delivered = delivery.await.unwrap();
                 ledger.acknowledged(&record, delivered.offset.map(|offset| offset.0));
             }
-            park_timeout(PACE);
+            testkit::pass_time(PACE, "the pace of the load");
         }
     });
 }
 
 /// Reads the committed records of all output partitions while they are written.
-fn read_committed(shared: &Shared, mut ledger: CommittedLedger) {
+fn read_committed(shared: &LoadState, mut ledger: CommittedLedger) {
     block_on(async {
         let config = ConsumerConfig { isolation: Isolation::ReadCommitted, ..ConsumerConfig::default() };
         let mut consumer = connect(&shared.addresses).await.consumer(config);
         consumer.assign(&shared.outputs, None, Start::Beginning).await.unwrap();
         let mut deadline = None;
         while !shared.ends.get().is_some_and(|ends| ledger.has_read(ends)) {
-            if let Ok(record) = tokio::time::timeout(10 * LOOK_AGAIN, consumer.next()).await {
+            if let Ok(record) = tokio::time::timeout(10 * PACE, consumer.next()).await {
                 let record = record.unwrap().expect("the consumer waits for more records");
                 ledger.read(record.partition.0, record.offset.0, &record.value.unwrap_or_default());
             } else if shared.ends.get().is_some() {
@@ -317,7 +313,7 @@ fn read_committed(shared: &Shared, mut ledger: CommittedLedger) {
 }
 
 /// Processes records with Ottla's library. After an error or a kill, another instance goes on.
-fn process_with_library(shared: &Shared, mut ledger: TransactionLedger) {
+fn process_with_library(shared: &LoadState, mut ledger: TransactionLedger) {
     while !shared.is_done() {
         // The runtime ends with the call, and all connections with it: the client can tell the brokers nothing more.
         let ended = block_on(async {
@@ -328,12 +324,12 @@ fn process_with_library(shared: &Shared, mut ledger: TransactionLedger) {
         });
         if let Err(error) = ended {
             shared.note_error(0, error.to_string());
-            park_timeout(LOOK_AGAIN);
+            testkit::pass_time(BACKOFF, "a client backs off after an error");
         }
     }
 }
 
-async fn transactions_of_library(shared: &Shared, ledger: &mut TransactionLedger) -> Result<(), Box<dyn Error>> {
+async fn transactions_of_library(shared: &LoadState, ledger: &mut TransactionLedger) -> Result<(), Box<dyn Error>> {
     let config = ClientConfig { retry_backoff: Duration::from_millis(10), ..ClientConfig::default() };
     let client = Client::connect_with(&shared.addresses, config).await?;
     let mut producer = client.transactional_producer(LIBRARY, TransactionConfig::default()).await?;
@@ -377,7 +373,7 @@ async fn transactions_of_library(shared: &Shared, ledger: &mut TransactionLedger
 }
 
 /// Processes records with librdkafka. After an error or a kill, another process goes on.
-fn process_with_librdkafka(shared: &Shared, mut ledger: TransactionLedger) {
+fn process_with_librdkafka(shared: &LoadState, mut ledger: TransactionLedger) {
     while !shared.is_done() {
         let mut program = Program::start(shared);
         while !shared.is_done() && program.transaction(shared, &mut ledger).is_some() {}
@@ -400,7 +396,7 @@ struct Program {
 }
 
 impl Program {
-    fn start(shared: &Shared) -> Program {
+    fn start(shared: &LoadState) -> Program {
         let said = tempfile::NamedTempFile::new().unwrap();
         let mut command = Command::new(python());
         command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/e2e/transactions/transform.py"));
@@ -413,7 +409,7 @@ impl Program {
     }
 
     /// Processes the next records in a transaction. Returns `None` if the program has ended or is stuck.
-    fn transaction(&mut self, shared: &Shared, ledger: &mut TransactionLedger) -> Option<()> {
+    fn transaction(&mut self, shared: &LoadState, ledger: &mut TransactionLedger) -> Option<()> {
         let inputs: Vec<(i32, i64)> = serde_json::from_value(self.call(&json!({"op": "poll"}))?).unwrap();
         let last = *self.last.get_or_insert_with(Instant::now);
         if inputs.is_empty() {

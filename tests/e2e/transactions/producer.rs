@@ -1,7 +1,6 @@
 //! A transactional client that does nothing but send the requests of the protocol, in version 1 or 2. It behaves as the Java client does
 //! when a response is missing or refused.
 
-use std::thread::park_timeout;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -38,7 +37,7 @@ pub enum Version {
 
 /// The result of a transaction, as the broker has told the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum ReportedOutcome {
     Committed,
     /// The client has aborted the transaction, or it was refused.
     Aborted,
@@ -138,12 +137,12 @@ impl Producer {
     }
 
     /// Writes the transaction with this number and ends it. Afterwards the client can begin the next one.
-    pub fn run(&mut self, number: usize, work: &Work) -> Told {
+    pub fn run(&mut self, number: usize, work: &Work) -> ReportedOutcome {
         match self.write(number, work) {
             Ok(()) => self.end(work.commits),
             Err(failure) => {
                 self.recover(&failure);
-                Told::Aborted
+                ReportedOutcome::Aborted
             }
         }
     }
@@ -220,15 +219,15 @@ impl Producer {
     }
 
     /// Commits or aborts the transaction. A client whose request is refused starts again.
-    fn end(&mut self, commits: bool) -> Told {
+    fn end(&mut self, commits: bool) -> ReportedOutcome {
         self.is_unsure = false;
         let ended = self.try_end(commits);
         self.proxy.open = None;
         match ended {
-            Ok(()) if commits => Told::Committed,
-            Ok(()) => Told::Aborted,
+            Ok(()) if commits => ReportedOutcome::Committed,
+            Ok(()) => ReportedOutcome::Aborted,
             Err(_) => {
-                let told = if commits && self.is_unsure { Told::Nothing } else { Told::Aborted };
+                let told = if commits && self.is_unsure { ReportedOutcome::Nothing } else { ReportedOutcome::Aborted };
                 self.start();
                 told
             }
@@ -296,7 +295,7 @@ impl Producer {
                 | "NotEnoughReplicas"
                     if Instant::now() < deadline =>
                 {
-                    park_timeout(BACKOFF);
+                    testkit::pass_time(BACKOFF, "a client backs off after an error");
                 }
                 _ => return Err(Failure::Refused(error)),
             }

@@ -33,7 +33,7 @@ impl Fault {
 }
 
 /// A request that the broker gets later.
-struct Held {
+struct HeldRequest {
     request: Vec<u8>,
     /// The connection on which the client has sent the request; `None` for a new one.
     connection: Option<Connection>,
@@ -43,7 +43,7 @@ struct Held {
 }
 
 /// A request that the broker got late, with its response.
-pub struct Delivered {
+pub struct LateRequest {
     /// The number of the client's transaction to which the request belonged.
     pub transaction: usize,
     /// The number of the transaction that was open when the request arrived.
@@ -63,7 +63,7 @@ pub struct Proxy {
     /// The number of different requests so far, and the last one.
     count: usize,
     last: Vec<u8>,
-    held: Vec<Held>,
+    held: Vec<HeldRequest>,
     /// The connections with requests whose responses nobody awaits.
     racing: Vec<Connection>,
     /// The number of the transaction that the client works on.
@@ -73,7 +73,7 @@ pub struct Proxy {
     /// The faults that have struck, each with the key of the request's API.
     pub struck: Vec<(i16, Fault)>,
     /// The requests that the broker got late.
-    pub delivered: Vec<Delivered>,
+    pub delivered: Vec<LateRequest>,
 }
 
 impl Proxy {
@@ -131,7 +131,7 @@ impl Proxy {
     /// Lets the broker get a request after as many of the client's requests as `after` says: on `connection`, or else on a new one.
     pub fn hold(&mut self, request: Vec<u8>, connection: Option<Connection>, after: usize) {
         let (due, transaction) = (self.count + 1 + after, self.transaction);
-        self.held.push(Held { request, connection, due, transaction });
+        self.held.push(HeldRequest { request, connection, due, transaction });
     }
 
     /// Lets the broker get all requests that are still on their way. From now on there are no more faults.
@@ -151,10 +151,10 @@ impl Proxy {
     fn deliver(&mut self, now: usize) {
         let (due, held) = std::mem::take(&mut self.held).into_iter().partition(|held| held.due <= now);
         self.held = held;
-        for Held { request, connection, transaction, .. } in due {
+        for HeldRequest { request, connection, transaction, .. } in due {
             let mut connection = connection.unwrap_or_else(|| connect(&self.broker));
             let response = exchange(&mut connection, &request);
-            self.delivered.push(Delivered { transaction, during: self.open, request, response });
+            self.delivered.push(LateRequest { transaction, during: self.open, request, response });
         }
     }
 }

@@ -2,8 +2,6 @@
 //! before it writes there. Tests use it for transactions that a client library would not leave behind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::txn_offset_commit_request::{
@@ -18,7 +16,7 @@ use kafka_protocol::protocol::StrBytes;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request, topic_name};
 use crate::groups::find_coordinator;
-use crate::harness::{Broker, PATIENCE};
+use crate::harness::Broker;
 use crate::raw::{Connection, error_name};
 
 /// The bit in a batch's attributes that says that it belongs to a transaction.
@@ -41,16 +39,15 @@ pub struct Writer {
 
 /// Repeats a request, as clients do, while the broker can't serve it yet. Returns the name of its error at the end.
 pub fn settled(mut call: impl FnMut() -> i16) -> String {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    testkit::wait_for_ok(|| {
         let error = error_name(call());
         match error.as_str() {
-            "CoordinatorLoadInProgress" | "CoordinatorNotAvailable" | "NotCoordinator" | "ConcurrentTransactions"
-                if Instant::now() < deadline => {}
-            _ => return error,
+            "CoordinatorLoadInProgress" | "CoordinatorNotAvailable" | "NotCoordinator" | "ConcurrentTransactions" => {
+                Err(error)
+            }
+            _ => Ok(error),
         }
-        park_timeout(Duration::from_millis(5));
-    }
+    })
 }
 
 /// Returns the id of the node that coordinates the transactions of `id`.
@@ -203,19 +200,13 @@ impl Writer {
     /// the next record of another producer may precede a marker.
     fn await_markers(&mut self) {
         let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![self.id.clone()]);
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        testkit::wait_for_ok(|| {
             let described = self.coordinator.call(0, &request).transaction_states.remove(0);
             assert_eq!(error_name(described.error_code), "None");
             if !described.transaction_state.starts_with("Prepare") {
-                return;
+                return Ok(());
             }
-            assert!(
-                Instant::now() < deadline,
-                "the transaction is still in the state {:?}",
-                described.transaction_state
-            );
-            park_timeout(Duration::from_millis(2));
-        }
+            Err(format!("the transaction is still in the state {:?}", described.transaction_state))
+        })
     }
 }

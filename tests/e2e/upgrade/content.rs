@@ -11,14 +11,14 @@ use kafka_protocol::messages::{
     OffsetFetchRequest,
 };
 
-use super::home::{DIRS, Home, Server};
+use super::node::{DIRS, NodeDirectory, Server};
+use crate::admin::topic_recreation::delete_topic;
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
-use crate::configs::{BROKER, CLIENT_METRICS, GROUP, SET, TOPIC};
+use crate::configs::dynamic::{BROKER, CLIENT_METRICS, GROUP, SET, TOPIC};
 use crate::groups::member::{Member, group_id, text};
 use crate::harness::PATIENCE;
 use crate::raw::{Connection, error_name};
-use crate::storm::delete_topic;
 
 /// The topics that clients created and did not delete, with the numbers of their partitions. The topic `grown` had one at first,
 /// and `reborn` was deleted and created again.
@@ -29,32 +29,32 @@ const RECORDS: i64 = 8;
 const TRIMMED_TO: i64 = 3;
 
 /// The configs of one resource: its type and name, Kafka's number for the source of its configs, and their keys and values.
-struct Configured {
+struct ResourceConfigs {
     resource: (i8, &'static str),
     source: i8,
     configs: &'static [(&'static str, &'static str)],
 }
 
 /// All configs that clients set.
-const CONFIGS: [Configured; 6] = [
-    Configured {
+const CONFIGS: [ResourceConfigs; 6] = [
+    ResourceConfigs {
         resource: (TOPIC, "orders"),
         source: 1,
         configs: &[("max.message.bytes", "2000000"), ("retention.ms", "-1")],
     },
-    Configured { resource: (TOPIC, "reborn"), source: 1, configs: &[("segment.ms", "86400000")] },
-    Configured {
+    ResourceConfigs { resource: (TOPIC, "reborn"), source: 1, configs: &[("segment.ms", "86400000")] },
+    ResourceConfigs {
         resource: (BROKER, "1"),
         source: 2,
         configs: &[("cordoned.log.dirs", DIRS[1]), ("log.segment.bytes", "2000000")],
     },
-    Configured { resource: (BROKER, ""), source: 3, configs: &[("log.flush.interval.messages", "1000")] },
-    Configured {
+    ResourceConfigs { resource: (BROKER, ""), source: 3, configs: &[("log.flush.interval.messages", "1000")] },
+    ResourceConfigs {
         resource: (CLIENT_METRICS, "latency"),
         source: 7,
         configs: &[("interval.ms", "60000"), ("metrics", "org.apache.kafka.producer.")],
     },
-    Configured { resource: (GROUP, "stock"), source: 8, configs: &[("consumer.session.timeout.ms", "50000")] },
+    ResourceConfigs { resource: (GROUP, "stock"), source: 8, configs: &[("consumer.session.timeout.ms", "50000")] },
 ];
 
 /// The groups with their types. Each has committed its own offsets for the partitions of `orders` (see [`offset_of`]).
@@ -91,7 +91,7 @@ pub fn fill(server: &Server) {
     }
     assert_eq!(connection.delete_records(2, "trimmed", 0, TRIMMED_TO), Ok(TRIMMED_TO));
     commit_offsets(server);
-    for Configured { resource: (kind, name), configs, .. } in CONFIGS {
+    for ResourceConfigs { resource: (kind, name), configs, .. } in CONFIGS {
         let changes: Vec<_> = configs.iter().map(|(key, value)| (*key, SET, Some(*value))).collect();
         assert_eq!(connection.alter_one(kind, name, &changes), "None", "{name}: {configs:?}");
     }
@@ -147,7 +147,7 @@ fn commit_offsets(server: &Server) {
 
 /// Asserts that `server`, which has the directories of `home`, returns everything that [`fill`] wrote, and nothing that it
 /// deleted.
-pub fn assert_complete(server: &Server, home: &Home) {
+pub fn assert_complete(server: &Server, home: &NodeDirectory) {
     let connection = &mut Connection::to(server.address());
     assert_topics(connection, home);
     for (topic, partition) in partitions() {
@@ -159,7 +159,7 @@ pub fn assert_complete(server: &Server, home: &Home) {
         let expected = (start..RECORDS).map(|n| (n, Record::of(format!("{topic}-{partition} {n}"))));
         assert_eq!(found, expected.collect::<Vec<_>>(), "{topic}-{partition}");
     }
-    for Configured { resource: (kind, name), source, configs } in CONFIGS {
+    for ResourceConfigs { resource: (kind, name), source, configs } in CONFIGS {
         let found = connection.describe(kind, name, None).configs;
         let own = found.iter().filter(|config| config.config_source == source);
         let own: Vec<_> = own.map(|config| (&*config.name, config.value.as_deref().unwrap_or("null"))).collect();
@@ -176,7 +176,7 @@ pub fn assert_complete(server: &Server, home: &Home) {
 
 /// Asserts that the cluster has its old id and exactly the topics that it had, each with its partitions and its id. The files of
 /// the directories say which ids these are.
-fn assert_topics(connection: &mut Connection, home: &Home) {
+fn assert_topics(connection: &mut Connection, home: &NodeDirectory) {
     let reported = connection.call(12, &MetadataRequest::default().with_topics(None));
     let identity = std::fs::read_to_string(home.path().join(DIRS[1]).join("meta.properties")).unwrap();
     let cluster = format!("cluster.id={}\n", reported.cluster_id.as_deref().unwrap());
@@ -228,7 +228,7 @@ fn assert_groups(connection: &mut Connection) {
 
 /// Asserts that clients continue where they were: the broker recognises the last batch of the idempotent producer and accepts the
 /// next one, gives new producers new ids, and puts new partitions into the directory that is not cordoned.
-pub fn assert_continues(server: &Server, home: &Home) {
+pub fn assert_continues(server: &Server, home: &NodeDirectory) {
     let connection = &mut Connection::to(server.address());
     let fetched = connection.fetch("orders", 0, RECORDS - 2, 1 << 20).records;
     let last = batch::split(&fetched)[0];

@@ -9,13 +9,13 @@ use std::time::Instant;
 
 use client::{NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
 
-use super::home::{ANY_PORT, Home, Server};
+use super::node::{ANY_PORT, NodeDirectory, Server};
 use super::revision;
-use crate::configs::TOPIC;
+use crate::admin::topic_recreation::SetOnDrop;
+use crate::client_library::{block_on, connect, try_read_all};
+use crate::configs::dynamic::TOPIC;
 use crate::harness::{PATIENCE, ottla_binary};
-use crate::library::{block_on, connect, try_read_all};
 use crate::raw::Connection;
-use crate::storm::SetOnDrop;
 use crate::tools::run;
 
 /// The number of partitions that clients write to, so that each node leads some of them.
@@ -32,10 +32,9 @@ const BETWEEN: usize = 50;
 fn three_nodes_are_upgraded_one_by_one_under_load() {
     let earlier = revision::program();
     if !forms_clusters(&earlier) {
-        eprintln!("skipped: {} has no `serve --join`, so its nodes form no clusters", earlier.display());
-        return;
+        testkit::cannot_run(format!("{} has no `serve --join`, so its nodes form no clusters", earlier.display()));
     }
-    let homes = [Home::new(), Home::new(), Home::new()];
+    let homes = [NodeDirectory::new(), NodeDirectory::new(), NodeDirectory::new()];
     let mut nodes: Vec<Server> = Vec::new();
     for home in &homes {
         let first = nodes.first().map(|first| first.address().to_owned());

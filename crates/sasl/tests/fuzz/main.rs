@@ -3,7 +3,7 @@
 
 extern crate ottla_sasl as sasl;
 
-#[path = "../../../../tests/e2e/sasl/messages.rs"]
+#[path = "../../../../tests/e2e/security/sasl/messages.rs"]
 mod messages;
 #[path = "../../../../tests/messages/mutate.rs"]
 mod mutate;

@@ -1,0 +1,125 @@
+//! Tests of `ottla group`, which lists, describes, resets and deletes groups, and of `ottla consume --group`, which continues
+//! after the last printed record.
+
+use serde_json::Value;
+
+use crate::cli::{json_lines, ottla};
+use crate::harness::{Broker, unique};
+use crate::tools::{output_of, run};
+
+/// Creates a topic of one partition with four records. Returns the topic's name, and the id of a group that does not exist yet.
+fn prepared(broker: &Broker) -> (String, String) {
+    let topic = unique("group");
+    output_of(&mut ottla(broker, &["topic", "create", &topic, "--partitions", "1"]), b"");
+    output_of(&mut ottla(broker, &["produce", &topic]), b"one\ntwo\nthree\nfour\n");
+    (topic, unique("readers"))
+}
+
+fn output(broker: &Broker, args: &[&str]) -> String {
+    String::from_utf8(output_of(&mut ottla(broker, args), b"")).unwrap()
+}
+
+fn lines(broker: &Broker, args: &[&str]) -> Vec<Value> {
+    json_lines(&output_of(&mut ottla(broker, &[args, &["--json"]].concat()), b""))
+}
+
+/// Runs `ottla` with `args` that must fail, and returns its exit code and stderr.
+fn failed(broker: &Broker, args: &[&str]) -> (Option<i32>, String) {
+    let ended = run(&mut ottla(broker, args), b"");
+    (ended.status.code(), String::from_utf8(ended.stderr).unwrap())
+}
+
+#[test]
+fn a_group_continues_after_the_last_printed_record() {
+    let broker = Broker::start();
+    for protocol in ["classic", "consumer"] {
+        let (topic, group) = prepared(&broker);
+        let consume = ["consume", &topic, "--group", &group, "--protocol", protocol];
+        assert_eq!(output(&broker, &[&consume[..], &["--max", "3"]].concat()), "one\ntwo\nthree\n");
+        assert_eq!(output(&broker, &consume), "four\n");
+        assert_eq!(output(&broker, &consume), "");
+        let lag = lines(&broker, &["group", "lag", &group]);
+        assert_eq!((&lag[0]["committed"], &lag[0]["end"], &lag[0]["lag"]), (&4.into(), &4.into(), &0.into()));
+    }
+}
+
+#[test]
+fn a_reset_changes_offsets_only_with_execute() {
+    let broker = Broker::start();
+    let (topic, group) = prepared(&broker);
+    let consume = ["consume", &topic, "--group", &group];
+    output(&broker, &consume);
+    let reset = ["group", "reset", &group, "--topic", &topic, "--shift-by", "-2"];
+    let plan = lines(&broker, &reset);
+    assert_eq!((&plan[0]["from"], &plan[0]["to"], &plan[0]["executed"]), (&4.into(), &2.into(), &false.into()));
+    assert!(output(&broker, &reset).contains("nothing was changed"));
+    assert_eq!(output(&broker, &consume), "");
+    output(&broker, &[&reset[..], &["--execute"]].concat());
+    assert_eq!(output(&broker, &consume), "three\nfour\n");
+    output(&broker, &["group", "reset", &group, "--all-topics", "--by-duration", "1h", "--execute"]);
+    assert_eq!(output(&broker, &consume), "one\ntwo\nthree\nfour\n");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), format!("{topic},0,3\n")).unwrap();
+    output(&broker, &["group", "reset", &group, "--from-file", file.path().to_str().unwrap(), "--execute"]);
+    assert_eq!(output(&broker, &consume), "four\n");
+}
+
+#[test]
+fn groups_are_listed_described_and_deleted() {
+    let broker = Broker::start();
+    let (topic, group) = prepared(&broker);
+    output(&broker, &["consume", &topic, "--group", &group]);
+    let listed = lines(&broker, &["group", "list"]);
+    let found = listed.iter().find(|line| line["group"] == group.as_str()).unwrap();
+    assert_eq!((&found["protocol"], &found["state"]), (&"consumer".into(), &"Empty".into()));
+    assert!(output(&broker, &["group", "list", "--state", "Stable"]).lines().all(|line| !line.starts_with(&group)));
+    let described = lines(&broker, &["group", "describe", &group]);
+    assert_eq!((&described[0]["state"], &described[0]["members"]), (&"Empty".into(), &Value::Array(Vec::new())));
+    assert!(output(&broker, &["group", "delete", &group]).contains("deleted"));
+    for command in ["describe", "lag", "delete"] {
+        let (code, stderr) = failed(&broker, &["group", command, &group]);
+        assert_eq!(code, Some(4), "{command}: {stderr}");
+        assert!(stderr.contains("GROUP_ID_NOT_FOUND") && stderr.contains("ottla group list"), "{stderr}");
+    }
+    assert_eq!(
+        failed(&broker, &["group", "reset", &group, "--to-latest"]).0,
+        Some(2),
+        "a reset without topics must be refused"
+    );
+}
+
+#[test]
+fn explain_lists_the_events_of_a_group() {
+    let broker = Broker::own(&[]);
+    let (topic, group) = prepared(&broker);
+    output(&broker, &["consume", &topic, "--group", &group]);
+    let reported = lines(&broker, &["group", "explain", &group]);
+    assert!(reported.len() > 2, "{reported:?}");
+    assert!(reported.iter().all(|line| line["timestamp"].as_i64() > Some(1_600_000_000_000)), "{reported:?}");
+    let (code, stderr) = failed(&broker, &["group", "explain", &unique("nobody")]);
+    assert_eq!(code, Some(4), "{stderr}");
+}
+
+#[test]
+fn all_records_of_a_partition_without_a_commit_are_lag() {
+    let broker = Broker::start();
+    let (topic, group) = prepared(&broker);
+    output(&broker, &["consume", &topic, "--group", &group, "--max", "3"]);
+    output(&broker, &["topic", "alter", &topic, "--partitions", "2"]);
+    output_of(&mut ottla(&broker, &["produce", &topic, "--partition", "1"]), b"five\nsix\n");
+    let lag = lines(&broker, &["group", "lag", &group]);
+    assert_eq!((&lag[1]["committed"], &lag[1]["lag"]), (&Value::Null, &2.into()));
+    assert!(output(&broker, &["group", "lag", &group]).contains(", 3 behind)"));
+}
+
+#[test]
+fn the_name_of_a_group_sends_no_commands_to_the_terminal() {
+    let broker = Broker::start();
+    let (topic, group) = prepared(&broker);
+    let group = format!("{group}\x1b[2J");
+    output(&broker, &["consume", &topic, "--group", &group]);
+    for args in [&["group", "list"][..], &["group", "lag", &group], &["group", "describe", &group]] {
+        let shown = output(&broker, args);
+        assert!(shown.contains(r"\u{1b}[2J") && !shown.contains('\x1b'), "{shown:?}");
+    }
+}

@@ -1,0 +1,79 @@
+//! Tests of the replicas that topics get in a cluster without any settings.
+
+use serde_json::{Value, json};
+
+use super::{cluster_of, shown, until};
+use crate::cli::ottla;
+use crate::harness::Broker;
+use crate::tools::output_of;
+
+/// Waits until each partition of `topic` has `count` replicas, and none is moving.
+fn until_replicas(node: &Broker, topic: &str, count: usize) {
+    until(node, &["topic", "describe", topic], |described| {
+        let has_count = |partition: &Value| partition["replicas"].as_array().unwrap().len() == count;
+        let is_settled = |partition: &Value| partition["moving"].is_null();
+        described["partitions"].as_array().unwrap().iter().all(|one| has_count(one) && is_settled(one))
+    });
+}
+
+/// Returns the value of `min.insync.replicas` that `topic` has as its own config; null without one.
+fn own_min_in_sync(node: &Broker, topic: &str) -> Value {
+    let config = shown(node, &["config", "describe", "--topic", topic, "min.insync.replicas"]);
+    if config["from"] == "topic" { config["value"].clone() } else { Value::Null }
+}
+
+/// Waits until all running nodes know `topic`.
+fn until_known(nodes: &[Broker], topic: &str) {
+    for node in nodes.iter().filter(|node| node.is_ours()) {
+        assert_eventually!(
+            crate::raw::Connection::open(node).topics().iter().any(|known| known == topic),
+            "{} does not know {topic}",
+            node.bootstrap()
+        );
+    }
+}
+
+#[test]
+fn topics_get_three_replicas_of_which_two_must_be_in_sync_also_while_a_node_is_stopped() {
+    let mut nodes = cluster_of(3);
+    let said = String::from_utf8(output_of(&mut ottla(&nodes[1], &["topic", "create", "made"]), b"")).unwrap();
+    assert_eq!(said, "created topic `made` with 1 partition and 3 replicas (min.insync.replicas=2)\n");
+    assert!(nodes[2].stop().success());
+    until(&nodes[0], &["cluster"], |cluster| cluster["down"][0]["id"] == 3);
+    assert_eq!(shown(&nodes[1], &["topic", "create", "later"])["replication_factor"], 3);
+    output_of(&mut ottla(&nodes[1], &["topic", "alter", "made", "--partitions", "2"]), b"");
+    output_of(&mut ottla(&nodes[1], &["produce", "automatic"]), b"a\n");
+    for topic in ["made", "later", "automatic"] {
+        until_known(&nodes, topic);
+        until_replicas(&nodes[1], topic, 3);
+        assert_eq!(own_min_in_sync(&nodes[1], topic), json!("2"), "{topic}");
+    }
+
+    // The cluster has stored the same value by itself.
+    let choice = ["config", "alter", "--broker-defaults", "--set", "min.insync.replicas=1"];
+    output_of(&mut ottla(&nodes[0], &choice), b"");
+    assert_eq!(shown(&nodes[0], &["topic", "create", "chosen"])["min_insync_replicas"], 1);
+    let back = ["config", "alter", "--broker-defaults", "--set", "ottla.auto.min.insync.replicas=true"];
+    output_of(&mut ottla(&nodes[0], &back), b"");
+    assert_eq!(shown(&nodes[0], &["topic", "create", "again"])["min_insync_replicas"], 2);
+}
+
+#[test]
+fn internal_topics_grow_with_the_cluster_and_others_stay_as_they_are() {
+    let small = ["--set", "offsets.topic.num.partitions=2", "--set", "transaction.state.log.num.partitions=2"];
+    let first = Broker::own(&small);
+    assert_eq!(shown(&first, &["topic", "create", "early"])["replication_factor"], 1);
+    let internal = ["__consumer_offsets", "__transaction_state"];
+    // Each command asks for a coordinator, which creates its topic.
+    for command in ["group", "txn"] {
+        crate::tools::run(&mut ottla(&first, &[command, "describe", "unknown"]), b"");
+    }
+    let join = ["--join", first.bootstrap()];
+    let (second, third) = (Broker::own(&join), Broker::own(&join));
+    for topic in internal {
+        until_replicas(&first, topic, 3);
+        assert_eq!(own_min_in_sync(&first, topic), json!("2"), "{topic}");
+    }
+    until_replicas(&second, "early", 1);
+    assert_eq!(own_min_in_sync(&third, "early"), Value::Null);
+}

@@ -1,0 +1,5 @@
+//! Tests that what the broker has confirmed survives a crash of its process or of its machine.
+
+mod confirmed_state;
+mod durable_mode;
+mod idempotent_kills;

@@ -1,0 +1,162 @@
+//! Tests of durable mode: the broker acknowledges a batch after it is on disk, and one `fdatasync` serves many batches.
+
+use std::thread;
+
+use kafka_protocol::messages::ProduceRequest;
+
+use crate::batch::{self, Identity, Record};
+use crate::calls::{PRODUCE, base_offset, produce_request};
+use crate::harness::{Broker, unique};
+use crate::raw::{Connection, framed};
+use crate::request_cost::strace::{Call, Trace, Tracer, require_strace};
+
+fn small_batch() -> Vec<u8> {
+    batch::encode(Identity::NONE, &[Record::of("a small record")])
+}
+
+/// Starts a broker that has already served ten batches, so that a trace shows only the system calls of the requests
+/// that follow. Returns the broker, the topic's name and a connection.
+fn warm_broker(options: &[&str]) -> (Broker, String, Connection) {
+    require_strace();
+    let broker = Broker::own(options);
+    let topic = unique("durable");
+    let mut connection = Connection::open(&broker);
+    connection.create_topic(&topic, 1);
+    (0..10).for_each(|offset| assert_eq!(connection.produce(&topic, 0, small_batch()), Ok(offset)));
+    (broker, topic, connection)
+}
+
+fn is_sync_of_log(call: &Call) -> bool {
+    matches!(call.name.as_str(), "fdatasync" | "fsync") && call.arguments.contains(".log>")
+}
+
+/// Returns the index in `trace` of the first system call from index `from` on for which `is_it` returns true. Panics if there is
+/// none.
+fn position_of(trace: &Trace, from: usize, is_it: impl Fn(&Call) -> bool) -> usize {
+    let later = trace.calls[from..].iter().position(is_it);
+    from + later.unwrap_or_else(|| panic!("no such system call after call {from} of the trace:\n{trace}"))
+}
+
+#[test(needs_tools)]
+fn an_acknowledgement_is_sent_after_the_records_are_synced() {
+    let (broker, topic, mut connection) = warm_broker(&["--durable"]);
+    let tracer = Tracer::attach(&broker);
+    for offset in 10..30 {
+        assert_eq!(connection.produce(&topic, 0, small_batch()), Ok(offset));
+    }
+    let trace = tracer.finish_behind(&mut connection);
+    let mut at = 0;
+    for _ in 10..30 {
+        at = position_of(&trace, at, |call| call.is_write_to(".log"));
+        at = position_of(&trace, at, is_sync_of_log);
+        let answer = position_of(&trace, at, Call::is_send);
+        let next_write = trace.calls[at..answer].iter().find(|call| call.is_write_to(".log"));
+        assert!(next_write.is_none(), "the broker must respond before it writes the next batch\n{trace}");
+        at = answer;
+    }
+}
+
+#[test(needs_tools)]
+fn one_sync_serves_the_batches_of_many_producers() {
+    const PRODUCERS: i32 = 10;
+    const BATCHES: i32 = 30;
+    let (broker, topic, _) = warm_broker(&["--durable"]);
+    // The delay makes each sync slow enough that other producers' batches arrive meanwhile, on any disk.
+    let tracer = Tracer::attach_with(&broker, &["-e", "inject=fdatasync:delay_enter=5000"]);
+    thread::scope(|scope| {
+        for _ in 0..PRODUCERS {
+            scope.spawn(|| {
+                let mut connection = Connection::open(&broker);
+                (0..BATCHES).for_each(|_| assert!(connection.produce(&topic, 0, small_batch()).is_ok()));
+            });
+        }
+    });
+    let trace = tracer.finish();
+    let syncs = trace.calls.iter().filter(|call| is_sync_of_log(call)).count();
+    let batches = (PRODUCERS * BATCHES) as usize;
+    assert!(
+        syncs >= 1 && syncs < batches / 2,
+        "expected fewer than one sync for two batches, got {syncs} syncs for {batches} batches"
+    );
+}
+
+#[test]
+fn pipelined_requests_are_answered_in_order_although_some_wait_for_a_flush() {
+    let broker = Broker::own(&["--durable"]);
+    let mut connection = Connection::open(&broker);
+    let topic = unique("pipelined");
+    connection.create_topic(&topic, 1);
+    let good = |correlation_id| framed(PRODUCE, correlation_id, &produce_request(&topic, 0, small_batch()));
+    let unknown = |correlation_id| framed(PRODUCE, correlation_id, &produce_request("no-such", 0, small_batch()));
+    let frames: Vec<u8> = (0..20).flat_map(|id| if id % 3 == 0 { unknown(id) } else { good(id) }).collect();
+    connection.send(&frames).unwrap();
+    let mut next = 0;
+    for id in 0..20 {
+        let (answered, response) = connection.answer::<ProduceRequest>(PRODUCE).unwrap();
+        assert_eq!(answered, id);
+        match id % 3 {
+            0 => assert_eq!(base_offset(&response).unwrap_err(), "UnknownTopicOrPartition"),
+            _ => {
+                assert_eq!(base_offset(&response), Ok(next));
+                next += 1;
+            }
+        }
+    }
+    let read = connection.fetch_all(&topic, 0);
+    assert_eq!(batch::split(&read).len() as i64, next);
+}
+
+#[test]
+fn a_fetch_after_a_produce_that_waits_for_its_flush_returns_the_records() {
+    let broker = Broker::own(&["--durable"]);
+    let mut connection = Connection::open(&broker);
+    let topic = unique("behind");
+    connection.create_topic(&topic, 1);
+    let mut frames = framed(PRODUCE, 1, &produce_request(&topic, 0, small_batch()));
+    frames.extend(framed(crate::calls::FETCH, 2, &crate::calls::fetch_request(&topic, 0, 0, 1 << 20)));
+    connection.send(&frames).unwrap();
+    let (_, produced) = connection.answer::<ProduceRequest>(PRODUCE).unwrap();
+    assert_eq!(base_offset(&produced), Ok(0));
+    let fetch = connection.answer::<kafka_protocol::messages::FetchRequest>(crate::calls::FETCH).unwrap();
+    let data = &fetch.1.responses[0].partitions[0];
+    assert_eq!((data.error_code, data.high_watermark), (0, 1));
+    assert!(!data.records.as_ref().unwrap().is_empty());
+}
+
+#[test(needs_tools)]
+fn a_topic_can_opt_out_of_durable_mode() {
+    let (broker, topic, mut connection) = warm_broker(&["--durable"]);
+    let cached = unique("cached");
+    connection.create_topic_with(&cached, 1, &[("flush.messages", "9223372036854775807")]);
+    assert_eq!(connection.produce(&cached, 0, small_batch()), Ok(0));
+    let tracer = Tracer::attach(&broker);
+    (1..20).for_each(|offset| assert_eq!(connection.produce(&cached, 0, small_batch()), Ok(offset)));
+    let trace = tracer.finish();
+    assert_eq!(trace.calls.iter().filter(|call| is_sync_of_log(call)).count(), 0, "{trace}");
+    assert_eq!(connection.produce(&topic, 0, small_batch()), Ok(10));
+}
+
+#[test]
+fn the_ready_line_names_the_durability_mode() {
+    for (options, output) in [
+        (&["--durable"][..], "durability: disk (group commit)"),
+        (&["--set", "log.flush.interval.messages=100"][..], "durability: flush every 100 messages"),
+        (&[][..], "durability: page cache"),
+    ] {
+        let broker = Broker::own(options);
+        assert!(broker.ready_line().contains(output), "{}", broker.ready_line());
+    }
+}
+
+/// A fetch returns all records even if `preadv2` reports the end of the file too early. Linux 5.9 and 5.10 sometimes return 0
+/// there (see BUGS in its manual page).
+#[test(needs_tools)]
+fn a_read_that_reports_the_end_of_the_file_too_early_hides_no_records() {
+    let (broker, topic, mut connection) = warm_broker(&[]);
+    let all = connection.fetch(&topic, 0, 0, 1 << 20);
+    let tracer = Tracer::attach_with(&broker, &["-e", "inject=preadv2:retval=0"]);
+    let fetched = connection.fetch(&topic, 0, 0, 1 << 20);
+    let trace = tracer.finish();
+    assert_eq!((fetched.error.as_str(), fetched.records), ("None", all.records));
+    assert!(trace.calls.iter().any(|call| call.name == "preadv2" && call.result == 0), "{trace}");
+}

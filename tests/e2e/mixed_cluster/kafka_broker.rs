@@ -1,0 +1,72 @@
+//! An unmodified broker of Apache Kafka works under the controllers of Ottla.
+
+use serde_json::Value;
+
+use super::kafka_node::KafkaNode;
+use super::leader_changes::leaderships_go_to_and_fro;
+use super::{MANY_CHECKPOINTS, is_down, lines_in, produce, row, serves, share_the_work};
+use crate::cli::ottla;
+use crate::cluster::{shown, until};
+use crate::harness::{Broker, unique};
+use crate::replication::{Nodes, SETTINGS};
+use crate::tools::output_of;
+
+/// The node id of Apache Kafka's broker beside one node of Ottla.
+const KAFKA: i64 = 10;
+
+/// Waits until `node` shows that Apache Kafka's broker leads as many partitions as it has.
+fn until_kafka_serves(node: &Broker) -> Value {
+    until(node, &["cluster"], |cluster| {
+        row(cluster, KAFKA).is_some_and(|kafka| kafka["role"] == "broker") && serves(cluster, KAFKA)
+    })
+}
+
+/// The broker finds the active controller through a standby. It shares partitions and groups with the nodes of Ottla, and forwards
+/// what only a controller decides. Then the nodes take turns.
+#[test(needs_tools)]
+fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
+    let mut nodes = Nodes::start(3);
+    let cluster = shown(nodes.node(1), &["cluster"])["cluster"].as_str().unwrap().to_owned();
+    let quorum = format!("controller.quorum.bootstrap.servers={}", nodes.node(3).bootstrap());
+    let mut kafka = KafkaNode::broker(&cluster, 4, &quorum, &SETTINGS);
+    nodes.add(kafka.as_broker());
+    until(nodes.node(2), &["cluster"], |cluster| row(cluster, 4).is_some() && !is_down(cluster, 4));
+    share_the_work(&nodes, nodes.node(4), nodes.node(1));
+    leaderships_go_to_and_fro(&mut nodes, (&mut kafka, 4), "mixed-under-ottla");
+}
+
+/// Each node is killed, comes back with its records, and stops in order. `controller.quorum.voters` names the controllers, whose metadata
+/// begin with a checkpoint.
+#[test(needs_tools)]
+fn nodes_of_both_kinds_go_and_come_back() {
+    let mut ours = Broker::own(&["--set", MANY_CHECKPOINTS]);
+    for _ in 0..10 {
+        output_of(&mut ottla(&ours, &["topic", "create", &unique("early")]), b"");
+    }
+    let cluster = shown(&ours, &["cluster"])["cluster"].as_str().unwrap().to_owned();
+    let quorum = format!("controller.quorum.voters=1@{}", ours.bootstrap());
+    let mut kafka = KafkaNode::broker(&cluster, KAFKA, &quorum, &[]);
+    until_kafka_serves(&ours);
+    let topic = unique("kept");
+    output_of(&mut ottla(&ours, &["topic", "create", &topic, "--partitions", "8", "--replication-factor", "1"]), b"");
+    produce(&ours, &topic, 0..1_000);
+
+    kafka.kill();
+    until(&ours, &["cluster"], |cluster| is_down(cluster, KAFKA));
+    kafka.start_again();
+    until_kafka_serves(&ours);
+    assert_eq!(lines_in(&ours, &topic), 1_000);
+
+    ours.kill();
+    ours.start_again_there();
+    until_kafka_serves(&ours);
+    produce(&ours, &topic, 1_000..2_000);
+    assert_eq!(lines_in(&ours, &topic), 2_000);
+
+    kafka.stop();
+    assert!(is_down(&shown(&ours, &["cluster"]), KAFKA), "a broker that stops in order is fenced at once");
+    kafka.start_again();
+    until_kafka_serves(&ours);
+    assert_eq!(lines_in(&ours, &topic), 2_000);
+    assert!(ours.stop().success());
+}

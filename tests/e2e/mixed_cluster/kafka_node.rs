@@ -1,0 +1,206 @@
+//! Nodes of Apache Kafka 4.3.1, unmodified: a broker that joins the controllers of another cluster, and nodes that found one.
+
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::process::{Child, Stdio};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use rustix::process::{Signal, kill_process};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::eventually;
+use crate::foreign_clients::session::{Process, java};
+use crate::harness::{Broker, exits_in_time, keeps, pid_of, unused_address};
+use crate::tools::kafka_tool;
+
+/// The id of the clusters that nodes of Apache Kafka found.
+pub const CLUSTER: &str = "LO2UPbEzRpOvGJVYrP2oxA";
+
+/// A running or stopped node of Apache Kafka. Dropping the value kills the process and, if the test failed, prints the last lines
+/// of its log.
+pub struct KafkaNode {
+    bootstrap: String,
+    process: Option<Child>,
+    home: TempDir,
+}
+
+impl KafkaNode {
+    /// Formats a directory for the broker `node` of the cluster `cluster`, and starts the broker. `quorum` is the
+    /// setting by which it finds the controllers, `more` are other settings.
+    pub fn broker(cluster: &str, node: i64, quorum: &str, more: &[&str]) -> KafkaNode {
+        let bootstrap = unused_address();
+        let settings = format!("process.roles=broker\nnode.id={node}\n{quorum}\nlisteners=PLAINTEXT://{bootstrap}");
+        // With controller.quorum.voters, the tool doesn't accept this option.
+        let has_voters = quorum.starts_with("controller.quorum.voters");
+        let options: &[&str] = if has_voters { &[] } else { &["--no-initial-controllers"] };
+        KafkaNode::start(cluster, bootstrap, &settings, more, options)
+    }
+
+    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`. `more` are other settings. Returns
+    /// `None` like [`KafkaNode::broker`].
+    pub fn controller(node: i64, controller: &str, more: &[&str]) -> KafkaNode {
+        let settings = format!(
+            "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={controller}\n\
+             listeners=CONTROLLER://{controller}"
+        );
+        KafkaNode::start(CLUSTER, controller.to_owned(), &settings, more, &["--standalone"])
+    }
+
+    /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and their ids count from
+    /// `first`. Returns `None` like [`KafkaNode::broker`].
+    pub fn controllers(first: i64, addresses: &[String]) -> Vec<KafkaNode> {
+        let voter = |(node, address)| format!("{node}@{address}:{node:x>21}A");
+        let voters = (first..).zip(addresses).map(voter).collect::<Vec<_>>().join(",");
+        let start = |(node, address): (i64, &String)| {
+            let settings = format!(
+                "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={}\nlisteners=CONTROLLER://{address}",
+                addresses.join(",")
+            );
+            KafkaNode::start(CLUSTER, address.clone(), &settings, &[], &["--initial-controllers", &voters])
+        };
+        (first..).zip(addresses).map(start).collect()
+    }
+
+    /// Founds a cluster whose only broker and controller is node 1, which listens for other nodes at `controller`. `quorum` is the setting
+    /// that names the controller, `more` are other settings. The node knows ACLs, and all clients are superusers. Returns `None` like
+    /// [`KafkaNode::broker`].
+    pub fn founder(controller: &str, quorum: &str, more: &[&str]) -> KafkaNode {
+        let bootstrap = unused_address();
+        let settings = format!(
+            "process.roles=broker,controller\nnode.id=1\n{quorum}\nsuper.users=User:ANONYMOUS\n\
+             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+             listeners=CONTROLLER://{controller},PLAINTEXT://{bootstrap}"
+        );
+        let has_voters = quorum.starts_with("controller.quorum.voters");
+        let options: &[&str] = if has_voters { &[] } else { &["--standalone"] };
+        let node = KafkaNode::start(CLUSTER, bootstrap, &settings, more, options);
+        // The controller serves brokers earlier than this node's own broker serves clients.
+        node.await_port();
+        node
+    }
+
+    /// Formats a directory and starts a node with `settings`. Clients and tools connect to it at `bootstrap`.
+    fn start(cluster: &str, bootstrap: String, settings: &str, more: &[&str], options: &[&str]) -> KafkaNode {
+        kafka_tool("kafka.Kafka");
+        let home = tempfile::Builder::new().prefix("ottla-kafka-").tempdir().unwrap();
+        let file = home.path().join("server.properties");
+        fs::write(&file, properties(settings, &home) + &more.join("\n")).unwrap();
+        let format = ["format", "--cluster-id", cluster, "--config", file.to_str().expect("the path is UTF-8")];
+        run_tool("kafka.tools.StorageTool", &[&format, options].concat());
+        let mut node = KafkaNode { bootstrap, process: None, home };
+        node.start_again();
+        node
+    }
+
+    /// Starts the node's process again, on its directory and its port. Doesn't wait until it is ready.
+    pub fn start_again(&mut self) {
+        assert!(self.process.is_none(), "the node was started while it still runs");
+        let log = File::options().create(true).append(true).open(self.home.path().join("log")).unwrap();
+        let mut command = kafka_tool("kafka.Kafka");
+        command.arg(self.settings_file());
+        command.env("JAVA_TOOL_OPTIONS", "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
+        command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
+        self.process = Some(command.spawn().unwrap());
+    }
+
+    /// Waits until the node accepts connections. On a busy machine that takes longer than clients wait for a response.
+    #[track_caller]
+    pub fn await_port(&self) {
+        eventually("Apache Kafka listens", || TcpStream::connect(&self.bootstrap).is_ok());
+    }
+
+    /// Stops the node in order, with SIGTERM, and waits until it has ended.
+    pub fn stop(&mut self) {
+        let mut child = self.process.take().expect("the node runs");
+        kill_process(pid_of(&child), Signal::TERM).unwrap();
+        let has_ended = exits_in_time(&child);
+        let _ = child.kill();
+        child.wait().unwrap();
+        assert!(has_ended, "the node of Apache Kafka did not stop in order");
+    }
+
+    /// Kills the node's process with `kill -9`.
+    pub fn kill(&mut self) {
+        let mut child = self.process.take().expect("the node runs");
+        child.kill().unwrap();
+        child.wait().unwrap();
+    }
+
+    /// Starts Ottla in place of the stopped node: on its data, at its address, and with its `server.properties`.
+    pub fn continue_as_ottla(&self) -> Broker {
+        self.start_ottla(&["--replace-kafka"])
+    }
+
+    /// Starts Ottla with the data directory, the address and the `server.properties` of the stopped node, and with `more` options.
+    pub fn start_ottla(&self, more: &[&str]) -> Broker {
+        let file = self.settings_file();
+        let text = fs::read_to_string(&file).unwrap();
+        let listeners = text.lines().find(|line| line.starts_with("listeners=")).expect("the node has listeners");
+        let options = ["--config", file.to_str().expect("the path is UTF-8"), "--set", listeners];
+        Broker::on_data_of(self.data_dir(), &self.bootstrap, &[&options, more].concat())
+    }
+
+    /// Returns the path of the node's `server.properties`.
+    pub fn settings_file(&self) -> PathBuf {
+        self.home.path().join("server.properties")
+    }
+
+    /// Returns the path of the node's data directory.
+    pub fn data_dir(&self) -> PathBuf {
+        self.home.path().join("data")
+    }
+
+    /// Returns the node's broker, for functions that ask any broker.
+    pub fn as_broker(&self) -> Broker {
+        Broker::with_data_at(self.bootstrap.clone(), self.home.path().join("data"))
+    }
+}
+
+/// Runs a tool of Apache Kafka, given by its Java class, that connects to `broker`. The tool must succeed. Returns its stdout.
+#[track_caller]
+pub fn ask(broker: &Broker, class: &str, args: &[&str]) -> String {
+    run_tool(class, &[&["--bootstrap-server", broker.bootstrap()], args].concat())
+}
+
+/// Runs a tool of Apache Kafka, given by its Java class. The tool must succeed. Returns its stdout. All tests share one JVM for tools,
+/// which ends with the process of the tests.
+#[track_caller]
+pub fn run_tool(class: &str, args: &[&str]) -> String {
+    static TOOLS: OnceLock<Mutex<Process>> = OnceLock::new();
+    let tools = TOOLS.get_or_init(|| Mutex::new(Process::start(&mut java("Tools"))));
+    let job = json!({"class": class, "args": args, "stdin": ""});
+    let answer = tools.lock().unwrap_or_else(PoisonError::into_inner).call(&job);
+    let text = |name: &str| answer[name].as_str().unwrap();
+    assert_eq!(answer["status"], Value::from(0), "{class} {args:?}: {}{}", text("stdout"), text("stderr"));
+    text("stdout").to_owned()
+}
+
+impl Drop for KafkaNode {
+    fn drop(&mut self) {
+        if self.process.is_some() {
+            self.kill();
+        }
+        if std::thread::panicking() {
+            let log = fs::read_to_string(self.home.path().join("log")).unwrap_or_default();
+            let last: Vec<&str> = log.lines().rev().take(40).collect();
+            eprintln!("--- log of Apache Kafka's node, the last line first:\n{}\n---", last.join("\n"));
+            self.home.disable_cleanup(keeps());
+        }
+    }
+}
+
+fn properties(settings: &str, home: &TempDir) -> String {
+    let mut text = format!(
+        "{settings}\ncontroller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
+         log.dirs={}\ngroup.initial.rebalance.delay.ms=0\n",
+        home.path().join("data").display()
+    );
+    for topic in ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"] {
+        writeln!(text, "{topic}.replication.factor=1").unwrap();
+    }
+    text
+}

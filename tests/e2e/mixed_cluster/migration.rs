@@ -1,0 +1,231 @@
+//! A cluster of Apache Kafka becomes one of Ottla while clients go on (docs/replacing-kafka.md): a new broker takes partitions and gives them
+//! back, then each broker of Kafka is replaced on its own disk, and in the end the controller. Each step is also taken back.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::process::Output;
+
+use serde_json::{Value, json};
+
+use super::kafka_controllers::{join, joining, lower_features};
+use super::kafka_node::KafkaNode;
+use super::leader_changes::{elect_preferred, move_replicas};
+use super::producers::{
+    HELD, PARTITIONS, Writer, assert_committed, committed_values, open_transaction, rows, write_rows,
+    write_transactions,
+};
+use super::{eventually, lines_in, produce};
+use crate::cluster::until;
+use crate::foreign_clients::clients::Client;
+use crate::foreign_clients::members::MemberKind;
+use crate::harness::{Broker, serve, unused_address};
+use crate::replication::load::Load;
+use crate::replication::{Nodes, PartitionState, SETTINGS, log_bytes};
+use crate::tools::run;
+
+/// The node id of the controller.
+const CONTROLLER: i64 = 100;
+/// The ids of Apache Kafka's brokers, which Ottla replaces. The next id is that of the broker of Ottla that joins first.
+const KAFKAS: [i32; 3] = [1, 2, 3];
+const NEWCOMER: i32 = 4;
+/// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come soon. Sessions
+/// last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy machine.
+const MORE_SETTINGS: [&str; 5] = [
+    "broker.session.timeout.ms=3000",
+    "offsets.topic.replication.factor=3",
+    "transaction.state.log.replication.factor=3",
+    "log.cleaner.backoff.ms=1000",
+    "log.initial.task.delay.ms=0",
+];
+/// The topics in which the coordinators store groups and transactions.
+const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+
+/// The nodes of the cluster.
+struct Cluster {
+    controller: KafkaNode,
+    kafkas: Vec<KafkaNode>,
+    nodes: Nodes,
+}
+
+/// The topics and the clients that go on while nodes are replaced.
+struct Clients {
+    /// The topic whose records were all written before, and the number of them.
+    archive: (String, usize),
+    load: Load,
+    transactions: (String, Writer<Vec<usize>>),
+    rows: (String, Writer<BTreeMap<usize, usize>>),
+}
+
+impl Cluster {
+    fn start() -> Cluster {
+        let address = unused_address();
+        let quorum = format!("controller.quorum.bootstrap.servers={address}");
+        let settings = [&SETTINGS[..], &MORE_SETTINGS].concat();
+        let controller = KafkaNode::controller(CONTROLLER, &address, &settings);
+        let start = |id: i32| KafkaNode::broker(super::kafka_node::CLUSTER, id.into(), &quorum, &settings);
+        let kafkas: Vec<KafkaNode> = KAFKAS.into_iter().map(start).collect();
+        kafkas.iter().for_each(KafkaNode::await_port);
+        lower_features(&joining(NEWCOMER.into(), &quorum, &[]));
+        let newcomer = join(&joining(NEWCOMER.into(), &quorum, &settings));
+        let nodes = Nodes::of(kafkas.iter().map(KafkaNode::as_broker).chain([newcomer]).collect());
+        Cluster { controller, kafkas, nodes }
+    }
+
+    /// Stops the broker of Apache Kafka with this id, and continues as that broker with Ottla.
+    fn replace(&mut self, id: i32) {
+        let kafka = &mut self.kafkas[id as usize - 1];
+        kafka.stop();
+        self.nodes.put(id, kafka.continue_as_ottla());
+    }
+
+    /// Stops the broker of Ottla with this id, and continues with Apache Kafka.
+    fn take_back(&mut self, id: i32) {
+        assert!(self.nodes.node_mut(id).stop().success());
+        let kafka = &mut self.kafkas[id as usize - 1];
+        kafka.start_again();
+        self.nodes.put(id, kafka.as_broker());
+    }
+}
+
+impl Clients {
+    fn start(nodes: &Nodes, records: usize) -> Clients {
+        let archive = nodes.create("archive", &["--partitions", "6"]);
+        produce(nodes.running(), &archive, 0..records);
+        let partitions = PARTITIONS.to_string();
+        let transactions = nodes.create("transactions", &["--partitions", &partitions]);
+        let compacted = [
+            "--config",
+            "cleanup.policy=compact",
+            "--config",
+            "segment.ms=1000",
+            "--config",
+            "min.cleanable.dirty.ratio=0.01",
+        ];
+        let rows = nodes.create("rows", &[&["--partitions", "1"], &compacted[..]].concat());
+        Clients {
+            archive: (archive, records),
+            load: Load::start(nodes, &[Client::Confluent], MemberKind::consumer(Client::FranzGo, "sticky")),
+            transactions: (transactions.clone(), write_transactions(nodes.addresses(), transactions)),
+            rows: (rows.clone(), write_rows(nodes.addresses(), rows)),
+        }
+    }
+
+    /// Returns the topics that the clients use, with those of the coordinators.
+    fn topics(&self) -> Vec<&str> {
+        let own = [self.load.topic(), &self.archive.0, &self.transactions.0, &self.rows.0];
+        own.into_iter().chain(INTERNAL).collect()
+    }
+
+    /// Waits until all replicas are in sync and each client has done more work.
+    #[track_caller]
+    fn go_on(&self, nodes: &Nodes) {
+        self.topics().into_iter().for_each(|topic| nodes.until_in_sync(topic));
+        self.load.await_progress();
+        self.transactions.1.await_progress();
+        self.rows.1.await_progress();
+    }
+
+    /// Ends the clients, and checks that nothing is lost or doubled.
+    fn end(self, nodes: &Nodes) {
+        let addresses = nodes.addresses();
+        let (committed, last_rows) = (self.transactions.1.end(), self.rows.1.end());
+        assert_committed(&addresses, &self.transactions.0, &committed);
+        assert_eq!(rows(&addresses, &self.rows.0).1, last_rows);
+        assert_eq!(lines_in(nodes.running(), &self.archive.0), self.archive.1);
+        self.load.end(nodes, "replacing-kafka");
+    }
+}
+
+/// Returns the bytes of all logs of a topic in a data directory, by partition.
+fn logs(data: &Path, topic: &str) -> Vec<Vec<u8>> {
+    (0..6).map(|partition| log_bytes(&data.join(format!("{topic}-{partition}")))).collect()
+}
+
+/// `OTTLA_RECORDS` sets the number of records that the cluster has before.
+#[test(needs_tools)]
+fn apache_kafkas_brokers_and_controllers_are_replaced_one_by_one() {
+    let records = std::env::var("OTTLA_RECORDS").map_or(20_000, |count| count.parse().unwrap());
+    let mut cluster = Cluster::start();
+    let clients = Clients::start(&cluster.nodes, records);
+    clients.go_on(&cluster.nodes);
+    eventually("Apache Kafka has compacted the topic", || {
+        let (count, last) = rows(&cluster.nodes.addresses(), &clients.rows.0);
+        last.values().max().is_some_and(|newest| count < newest / 2)
+    });
+
+    // The new broker leads every partition and coordinates all groups and transactions, and gives them back.
+    move_replicas(&cluster.nodes, &clients.topics(), |_| vec![NEWCOMER, KAFKAS[0]]);
+    elect_preferred(&cluster.nodes, &clients.topics());
+    clients.go_on(&cluster.nodes);
+    let back =
+        |partition: &PartitionState| (0..3).map(|place| KAFKAS[(partition.index as usize + place) % 3]).collect();
+    move_replicas(&cluster.nodes, &clients.topics(), back);
+    elect_preferred(&cluster.nodes, &clients.topics());
+    clients.go_on(&cluster.nodes);
+
+    replace_brokers(&mut cluster, &clients);
+    let _controller = replace_controller(&mut cluster, &clients);
+    clients.end(&cluster.nodes);
+}
+
+/// Replaces each broker. The first one becomes a broker of Apache Kafka once more in between.
+fn replace_brokers(cluster: &mut Cluster, clients: &Clients) {
+    // This topic has its only replica on the first broker, and its transaction stays open meanwhile.
+    let held = cluster.nodes.create("held", &["--partitions", "1"]);
+    move_replicas(&cluster.nodes, &[&*held], |_| vec![KAFKAS[0]]);
+    let open = open_transaction(cluster.nodes.addresses(), held.clone());
+    let archived = logs(&cluster.kafkas[0].data_dir(), &clients.archive.0);
+
+    cluster.replace(KAFKAS[0]);
+    clients.go_on(&cluster.nodes);
+    cluster.take_back(KAFKAS[0]);
+    clients.go_on(&cluster.nodes);
+    refuses_without_the_option(&mut cluster.kafkas[0]);
+    cluster.nodes.put(KAFKAS[0], cluster.kafkas[0].continue_as_ottla());
+    clients.go_on(&cluster.nodes);
+    open.commit();
+    assert_eq!(committed_values(&cluster.nodes.addresses(), &held), HELD);
+    assert!(logs(&cluster.kafkas[0].data_dir(), &clients.archive.0) == archived, "old records have changed");
+
+    for id in &KAFKAS[1..] {
+        cluster.replace(*id);
+        clients.go_on(&cluster.nodes);
+    }
+}
+
+/// Stops a broker of Apache Kafka that was one of Ottla before. Without the option, Ottla doesn't take the directory again.
+fn refuses_without_the_option(kafka: &mut KafkaNode) {
+    kafka.stop();
+    let Output { status, stderr, .. } = run(&mut serve(&kafka.data_dir(), &["--listen", "127.0.0.1:0"]), b"");
+    let reason = String::from_utf8(stderr).unwrap();
+    assert!(!status.success() && reason.contains("--replace-kafka"), "{reason}");
+}
+
+/// Replaces the controller, returns to that of Apache Kafka, and replaces it again. Each keeps the decisions of the others. Returns the
+/// Ottla controller that runs at the end.
+fn replace_controller(cluster: &mut Cluster, clients: &Clients) -> Broker {
+    let decide = |cluster: &Cluster| {
+        clients.load.await_progress();
+        let is_ready = |shown: &Value| shown["controller"] == CONTROLLER && shown["down"] == json!([]);
+        until(cluster.nodes.running(), &["cluster"], is_ready);
+        cluster.nodes.create("decided", &[])
+    };
+    cluster.controller.stop();
+    let mut ours = cluster.controller.continue_as_ottla();
+    let first = decide(cluster);
+    assert!(ours.stop().success());
+    cluster.controller.start_again();
+    cluster.controller.await_port();
+    let second = decide(cluster);
+    cluster.controller.stop();
+    let data = cluster.controller.data_dir();
+    fs::rename(data.join("cluster-metadata"), data.join("outdated")).unwrap();
+    let ours = cluster.controller.continue_as_ottla();
+    let third = decide(cluster);
+    for topic in [first, second, third] {
+        cluster.nodes.until_in_sync(&topic);
+    }
+    clients.go_on(&cluster.nodes);
+    ours
+}

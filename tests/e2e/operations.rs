@@ -1,0 +1,20 @@
+//! Tests of everything that operators of a broker use: packages, the start of the broker, metrics, health checks, log levels and
+//! `ottla doctor`.
+
+mod container;
+mod deployments;
+mod doctor;
+pub mod http;
+mod logging;
+mod metrics;
+mod packages;
+pub mod page_cache;
+pub mod prometheus_format;
+mod readiness;
+mod startup;
+
+use crate::batch::{self, Identity, Record};
+
+fn small_batch() -> Vec<u8> {
+    batch::encode(Identity::NONE, &[Record::of("a small record")])
+}

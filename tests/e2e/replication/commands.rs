@@ -1,0 +1,87 @@
+//! Tests of the commands that show and change where replicas are.
+
+use serde_json::{Value, json};
+
+use super::Nodes;
+use crate::cli::ottla;
+use crate::cluster::{shown, until};
+use crate::tools::run;
+
+/// Returns the row of a node in what `ottla cluster` shows.
+fn row(cluster: &Value, id: i32) -> &Value {
+    let all = ["brokers", "down"].into_iter().flat_map(|list| cluster[list].as_array().unwrap());
+    all.into_iter().find(|node| node["id"] == id).unwrap_or_else(|| panic!("no node {id}: {cluster}"))
+}
+
+#[test]
+fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
+    let mut nodes = Nodes::start(1);
+    let topic = nodes.create("grown", &["--partitions", "4", "--replication-factor", "1"]);
+    let lines: String = (0..500).map(|line| format!("{line}\n")).collect();
+    for partition in 0..4 {
+        nodes.ottla(&["produce", &topic, "--partition", &partition.to_string()], &lines);
+    }
+    assert_eq!(shown(nodes.node(1), &["cluster"])["topics_with_one_replica"], json!([topic]));
+    nodes.join();
+    nodes.join();
+    let advice = format!("1 topic has one replica, which is lost with its node: {topic}.");
+    assert!(nodes.ottla(&["cluster"], "").contains(&advice));
+    nodes.ottla(&["topic", "replicas", "3", "--all"], "");
+    assert!(nodes.partitions(&topic).iter().all(|partition| partition.isr.len() == 3));
+    nodes.assert_equal_logs(&topic);
+    let cluster = shown(nodes.node(1), &["cluster"]);
+    assert_eq!((&cluster["topics_with_one_replica"], &cluster["moves"]), (&json!([]), &Value::Null));
+
+    // Three replicas don't fit on two nodes.
+    let refused = run(&mut ottla(nodes.node(1), &["cluster", "drain", "2"]), b"");
+    let said = String::from_utf8(refused.stderr).unwrap();
+    assert!(refused.status.code() == Some(1) && said.contains("only 2 other nodes can take them"), "{said}");
+    nodes.join();
+    nodes.ottla(&["cluster", "drain", "2"], "");
+    assert_eq!(row(&shown(nodes.node(1), &["cluster"]), 2)["replicas"], 0);
+    let later = nodes.create("later", &["--partitions", "4"]);
+    assert!(nodes.partitions(&later).iter().all(|partition| !partition.replicas.contains(&2)));
+    assert!(nodes.node_mut(2).stop().success());
+    nodes.ottla(&["cluster", "remove", "2"], "");
+    let consumed = nodes.ottla(&["consume", &topic], "");
+    assert_eq!(consumed.lines().count(), 2_000);
+    nodes.assert_equal_logs(&topic);
+}
+
+#[test]
+fn the_overview_tells_what_a_dead_node_lacks_and_when_too_few_are_in_sync() {
+    let mut nodes = Nodes::start(3);
+    let topic = nodes.create("watched", &["--partitions", "3", "--config", "min.insync.replicas=3"]);
+    assert_eq!(shown(nodes.node(1), &["cluster"])["problems"], json!([]));
+    // A leader knows how far a follower is after its first fetch.
+    until(nodes.node(1), &["topic", "describe", &topic], |described| {
+        let mut followers = described["partitions"].as_array().unwrap().iter().map(|partition| &partition["followers"]);
+        followers.all(|followers| followers.as_array().unwrap().iter().all(|follower| follower["lag"] == 0))
+    });
+    nodes.node_mut(3).kill();
+    // The overview asks for the nodes first, and for the partitions a moment later.
+    let cluster = until(nodes.node(1), &["cluster"], |cluster| {
+        cluster["partitions_with_too_few_in_sync"] == 3 && cluster["down"][0]["id"] == 3
+    });
+    let problems = cluster["problems"].to_string();
+    assert!(problems.contains("node 3 is down") && problems.contains("too few replicas are in sync"), "{problems}");
+
+    nodes.ottla(&["topic", "alter", &topic, "--set", "min.insync.replicas=2"], "");
+    nodes.ottla(&["produce", &topic], "a\nb\nc\n");
+    let described = shown(nodes.node(1), &["topic", "describe", &topic]);
+    let mut known = 0;
+    for partition in described["partitions"].as_array().unwrap() {
+        assert_eq!((&partition["too_few_in_sync"], partition["isr"].as_array().unwrap().len()), (&json!(false), 2));
+        let followers = partition["followers"].as_array().unwrap();
+        let dead = followers.iter().find(|follower| follower["broker"] == 3).expect("the leader knows its followers");
+        // The next leader of a partition has never heard from the dead node.
+        if partition["leader_epoch"] == 0 {
+            assert_eq!(dead["lag"], partition["latest"]);
+            known += 1;
+        }
+    }
+    assert_eq!(known, 2, "{described}");
+    nodes.node_mut(3).start_again_there();
+    nodes.until_in_sync(&topic);
+    until(nodes.node(1), &["cluster"], |cluster| cluster["problems"] == json!([]));
+}

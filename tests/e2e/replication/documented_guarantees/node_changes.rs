@@ -1,0 +1,61 @@
+//! The rows of "Replace, add and remove nodes".
+
+use super::{Cluster, ListenerSecurity, ids};
+use crate::replication::quorum_recovery::voters;
+
+open_and_secure! { replace_a_disk replace_a_dead_node add_a_node remove_a_node }
+
+fn replace_a_disk(access: ListenerSecurity) {
+    let mut cluster = Cluster::start(access, &[]);
+    cluster.kill(&[2]);
+    cluster.replace_disk(2);
+    cluster.restart(&[2]);
+    cluster.assert_healed();
+    // The node has its vote back, so another one may fail.
+    until_voters(&cluster, &[1, 2, 3]);
+    cluster.kill(&[3]);
+    cluster.assert_works();
+}
+
+fn replace_a_dead_node(access: ListenerSecurity) {
+    let mut cluster = Cluster::start(access, &[]);
+    cluster.kill(&[2]);
+    cluster.join();
+    cluster.ottla(&["cluster", "drain", "2"]);
+    remove(&mut cluster, 2);
+}
+
+fn add_a_node(access: ListenerSecurity) {
+    let mut cluster = Cluster::start(access, &[]);
+    let new = cluster.join();
+    cluster.ottla(&["topic", "create", "later"]);
+    let has_new = |partition: &serde_json::Value| ids(&partition["replicas"]).contains(&new);
+    cluster.until("the new node has it", &["topic", "describe", "later"], |topic| has_new(&topic["partitions"][0]));
+    cluster.until_partitions("the old topic stays", |partition| !has_new(partition));
+    cluster.assert_healed();
+}
+
+fn remove_a_node(access: ListenerSecurity) {
+    let mut cluster = Cluster::start(access, &[]);
+    cluster.join();
+    cluster.ottla(&["cluster", "drain", "2"]);
+    cluster.assert_works();
+    assert!(cluster.node(2).stop().success());
+    remove(&mut cluster, 2);
+}
+
+/// Removes a drained node that doesn't run. The fourth node takes its vote.
+fn remove(cluster: &mut Cluster, id: i32) {
+    cluster.until("the node is down", &["cluster"], |shown| shown["down"][0]["id"] == id);
+    cluster.ottla(&["cluster", "remove", &id.to_string()]);
+    until_voters(cluster, &[1, 3, 4]);
+    cluster.assert_healed();
+}
+
+/// Waits until these nodes vote, and each has all decisions.
+fn until_voters(cluster: &Cluster, expected: &[i64]) {
+    cluster.until("the voters are complete", &["cluster", "quorum"], |quorum| {
+        let replicas = quorum["replicas"].as_array().unwrap();
+        voters(quorum) == expected && replicas.len() == expected.len() && replicas.iter().all(|one| one["lag"] == 0)
+    });
+}

@@ -1,0 +1,108 @@
+//! Tests of replicas that return after the log of their partition has changed behind their back.
+
+use std::time::Duration;
+
+use crate::batch::{self, Identity, Record};
+use crate::harness::{Broker, Place};
+use crate::operations::http::{address_in, get};
+use crate::raw::Connection;
+use crate::replication::{Nodes, log_bytes};
+use crate::transactions::partition_view::PartitionView;
+use crate::transactions::writer::{Writer, coordinator_of};
+
+fn start() -> Nodes {
+    let options = ["--metrics", "127.0.0.1:0", "--set", "log.cleaner.backoff.ms=20"];
+    Nodes::start_at(3, |_| (Place::default(), options.map(str::to_owned).into()))
+}
+
+/// Returns the value of a metric without labels. A node has another port for its metrics after each start.
+fn metric(node: &Broker, name: &str) -> String {
+    let address = node.stderr().lines().rev().find_map(address_in).expect("the node logs the address");
+    let text = get(&address, "/metrics").1;
+    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')).expect("the metric exists").to_owned()
+}
+
+fn keyed(key: &str, value: Option<&str>) -> Record {
+    Record { key: Some(key.into()), value: value.map(Into::into), ..Record::of("") }
+}
+
+/// The checkpoint of the killed leader doesn't say that the records are committed.
+#[test]
+fn records_that_a_new_leader_lacks_are_moved_to_quarantine() {
+    let mut nodes = start();
+    let configs = ["--config", "min.insync.replicas=1", "--config", "unclean.leader.election.enable=true"];
+    let topic = nodes.create("cut", &[&["--partitions", "1", "--replication-factor", "2"], &configs[..]].concat());
+    let partition = nodes.partitions(&topic).remove(0);
+    let (old, new) = (partition.leader, *partition.replicas.iter().find(|id| **id != partition.leader).unwrap());
+    nodes.ottla(&["produce", &topic], "both\n");
+    let common = log_bytes(&nodes.node(old).partition_dir(&topic, 0)).len();
+    assert!(nodes.node_mut(new).stop().success());
+    nodes.ottla(&["produce", &topic], "acknowledged\n");
+    nodes.node_mut(old).kill();
+    let before = log_bytes(&nodes.node(old).partition_dir(&topic, 0));
+
+    nodes.node_mut(new).start_again_there();
+    nodes.until_led_by_another(&topic, 0, old);
+    nodes.ottla(&["produce", &topic], "later\n");
+    nodes.node_mut(old).start_again_there();
+    nodes.until_in_sync(&topic);
+    nodes.assert_equal_logs(&topic);
+    let node = nodes.node(old);
+    assert_eq!(log_bytes(&node.data_dir().join(format!("quarantine/{topic}-0"))), before[common..]);
+    assert!(node.stderr().contains("this replica has moved them to quarantine"));
+    assert_eq!(metric(node, "ottla_follower_quarantines_total"), "1");
+}
+
+/// Returns whether a batch is the marker of a transaction, and still has its record.
+fn is_marker(batch: &[u8]) -> bool {
+    batch[22] & 0x20 != 0 && batch[57..61] != [0; 4]
+}
+
+/// The others must remove tombstones and markers although a node is down: it may never return.
+#[test]
+fn a_replica_that_has_missed_tombstones_and_markers_brings_nothing_back() {
+    let mut nodes = start();
+    let configs =
+        ["cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=1"];
+    let configs = configs.iter().flat_map(|config| ["--config", config]);
+    let topic = nodes.create("table", &["--partitions", "1"].into_iter().chain(configs).collect::<Vec<_>>());
+    let (leader, coordinator) = (nodes.partitions(&topic)[0].leader, coordinator_of(&mut nodes.connection(), "w"));
+    nodes.until_in_sync("__transaction_state");
+    let away = nodes.others(leader).into_iter().find(|id| *id != coordinator).unwrap();
+    let open = |nodes: &Nodes, id| Connection::open(nodes.node(id));
+    let mut writer = Writer::with(open(&nodes, coordinator), open(&nodes, leader), "w", 900_000);
+    let mut connection = open(&nodes, leader);
+    let mut produce = |record| connection.produce(&topic, 0, batch::encode(Identity::NONE, &[record])).unwrap();
+    produce(keyed("kept", Some("value")));
+    produce(keyed("deleted", Some("value")));
+    writer.write(&topic, 0, &[keyed("aborted", Some("value"))]);
+
+    assert!(nodes.node_mut(away).stop().success());
+    produce(keyed("deleted", None));
+    writer.abort();
+    // The last batch of a producer stays, and so does the marker behind it.
+    writer.write(&topic, 0, &[keyed("kept", Some("newer"))]);
+    writer.commit();
+    let is_compacted = |id: i32| {
+        let all = open(&nodes, id).fetch_all(&topic, 0);
+        let markers = batch::split(&all).into_iter().filter(|batch| is_marker(batch)).count();
+        markers == 1 && !all.windows(7).any(|bytes| bytes == b"deleted")
+    };
+    testkit::wait_until("the tombstone and the marker are gone", || {
+        let is_done = is_compacted(leader);
+        if !is_done {
+            produce(keyed("filler", Some(&"x".repeat(600_000))));
+            testkit::pass_time(Duration::from_millis(50), "the pace of the load");
+        }
+        is_done
+    });
+
+    nodes.node_mut(away).start_again_there();
+    nodes.until_in_sync(&topic);
+    let [expected, found] = [leader, away].map(|id| PartitionView::of(&mut open(&nodes, id), &topic, true));
+    assert_eq!(found.table().into_keys().collect::<Vec<_>>(), [&b"filler"[..], b"kept"]);
+    assert!(found.table() == expected.table() && found.end == expected.end);
+    let node = nodes.node(away);
+    assert_eq!(metric(node, "ottla_follower_new_copies_total"), "1");
+    assert!(!node.partition_dir(&topic, 0).join("previous").exists() && !node.data_dir().join("quarantine").exists());
+}

@@ -1,0 +1,30 @@
+//! Tests of consumers that read from the replica in their own rack (KIP-392).
+
+use std::process::Command;
+
+use super::Nodes;
+use crate::harness::Place;
+use crate::operations::http::{address_in, scrape};
+use crate::tools::{output_of, require};
+
+const SELECTOR: &str = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
+#[test(needs_tools)]
+fn librdkafka_reads_from_the_follower_in_its_rack() {
+    require("kcat", &["-V"]);
+    let nodes = Nodes::start_at(3, |id| {
+        let options = ["--metrics", "127.0.0.1:0", "--set", SELECTOR, "--set", &format!("broker.rack=rack-{id}")];
+        (Place::default(), options.map(str::to_owned).into())
+    });
+    let topic = nodes.create("near", &["--partitions", "1"]);
+    let lines: String = (0..100).map(|line| format!("{line}\n")).collect();
+    nodes.ottla(&["produce", &topic], &lines);
+    let followers = nodes.others(nodes.partitions(&topic)[0].leader);
+
+    let mut kcat = Command::new("kcat");
+    kcat.args(["-C", "-b", &nodes.addresses(), "-t", &topic, "-o", "beginning", "-c", "100"]);
+    let read = output_of(kcat.args(["-X", &format!("client.rack=rack-{}", followers[0])]), b"");
+    assert_eq!(String::from_utf8(read).unwrap(), lines);
+    let sent = |id: i32| scrape(&address_in(&nodes.node(id).stderr()).unwrap()).sum("ottla_topic_bytes_out_total");
+    assert!(sent(followers[0]) > 0.0 && sent(followers[1]) == 0.0, "{}, {}", sent(followers[0]), sent(followers[1]));
+}

@@ -1,0 +1,9 @@
+//! Tests of the logs on disk: their directories and format, retention, compaction and repair.
+
+mod compaction;
+mod delete_records;
+pub mod kafka_dump_log;
+pub mod kafka_logs;
+mod log_dirs;
+mod retention;
+mod scrubber;

@@ -1,0 +1,105 @@
+//! Tests of strays: logs whose topic is missing from the cluster metadata. The broker deletes a log only if the metadata log
+//! records the deletion of its topic.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::{assert_filled, filled, other, partitions_in, two};
+use crate::admin::topic_recreation::delete_topic;
+use crate::harness::{Broker, ottla_binary};
+use crate::raw::Connection;
+use crate::tools::{output_of, run};
+
+fn copy(from: &Path, to: &Path) {
+    output_of(Command::new("cp").arg("-a").arg(from).arg(to), b"");
+}
+
+/// Returns the names of the directories in `dir` with strays of `topic`: logs whose topic is missing from the cluster metadata.
+fn strays(dir: &Path, topic: &str) -> Vec<String> {
+    let names = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let mut found: Vec<_> = names.filter(|name| name.starts_with(topic) && name.ends_with("-stray")).collect();
+    found.sort();
+    found
+}
+
+/// Returns the advice of `ottla doctor` about strays, the logs whose topic is missing from the cluster metadata.
+fn advice(broker: &Broker) -> Vec<String> {
+    let mut command = Command::new(ottla_binary());
+    command.args(["doctor", "--json", "--listen", "127.0.0.1:0", "--data"]).arg(broker.data_dir());
+    let output = String::from_utf8(run(command.arg("--data").arg(other(broker)), b"").stdout).unwrap();
+    let findings = output.lines().map(|line| serde_json::from_str::<Value>(line).expect(line));
+    let of_strays = findings.filter(|finding| finding["subject"] == "strays");
+    of_strays.map(|finding| finding["advice"].as_str().unwrap().to_owned()).collect()
+}
+
+/// The broker deletes no log if its metadata log is restored from a backup that is older than a topic. It keeps the topic's logs
+/// as strays, and every log can become a partition again. The first of two log directories holds the metadata log.
+#[test]
+fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
+    let mut broker = two(&[]);
+    let (data, newer, older) = (broker.data_dir(), broker.home().join("newer"), broker.home().join("older"));
+    let before = filled(&mut Connection::open(&broker));
+    assert!(broker.stop().success());
+    copy(&data, &older);
+    broker.start_again();
+    let late = filled(&mut Connection::open(&broker));
+    assert!(broker.stop().success());
+    fs::rename(&data, &newer).unwrap();
+    copy(&older, &data);
+
+    for _ in 0..2 {
+        let reported = broker.stderr().len();
+        broker.start_again();
+        assert_filled(&mut Connection::open(&broker), &before, &[0, 1, 2, 3]);
+        let output = broker.stderr()[reported..].to_owned();
+        assert!(output.contains("these logs belong to no partition") && output.contains(&late), "{output}");
+        assert_eq!((strays(&other(&broker), &late).len(), partitions_in(&other(&broker), &late).len()), (2, 0));
+        assert!(broker.stop().success());
+    }
+    // A newer backup is found and restored: the strays become partitions again.
+    fs::remove_dir_all(&data).unwrap();
+    copy(&newer, &data);
+    broker.start_again();
+    assert_filled(&mut Connection::open(&broker), &late, &[0, 1, 2, 3]);
+    assert_eq!(strays(&other(&broker), &late), Vec::<String>::new());
+    assert!(broker.stop().success());
+
+    // No newer backup exists: the operator follows the advice of `ottla doctor`.
+    fs::remove_dir_all(&data).unwrap();
+    copy(&older, &data);
+    broker.start_again();
+    let output = advice(&broker);
+    assert!(
+        output.len() == 2 && output[1].contains(&format!("`ottla topic create {late} --partitions 4`")),
+        "{output:?}"
+    );
+    Connection::open(&broker).create_topic(&late, 4);
+    assert!(broker.stop().success());
+    for output in advice(&broker) {
+        let commands = output.strip_prefix("stop the broker, then: ").unwrap_or_else(|| panic!("{output}"));
+        output_of(Command::new("sh").args(["-c", commands]), b"");
+    }
+    broker.start_again();
+    assert_filled(&mut Connection::open(&broker), &late, &[1, 3]);
+    assert_eq!(advice(&broker), Vec::<String>::new());
+}
+
+#[test]
+fn logs_of_a_topic_deleted_while_their_directory_was_missing_are_deleted_later() {
+    let mut broker = two(&[]);
+    let topic = filled(&mut Connection::open(&broker));
+    assert!(broker.stop().success());
+    let (there, away) = (other(&broker), broker.home().join("away"));
+    fs::rename(&there, &away).unwrap();
+    let both = broker.set_options(Vec::new());
+    broker.start_again();
+    delete_topic(&mut Connection::open(&broker), &topic);
+    assert!(broker.stop().success());
+    fs::rename(&away, &there).unwrap();
+    broker.set_options(both);
+    broker.start_again();
+    assert_eq!((partitions_in(&there, &topic), strays(&there, &topic)), (vec![], vec![]));
+}

@@ -1,0 +1,109 @@
+//! Tests of Kafka Streams, which reads, counts and writes in transactions: each record counts exactly once, whoever is killed.
+
+use std::process::{Child, Stdio};
+
+use super::librdkafka;
+use crate::cli::ottla;
+use crate::foreign_clients::clients::require_java;
+use crate::foreign_clients::session::java;
+use crate::harness::Broker;
+use crate::replication::Nodes;
+use crate::tools::output_of;
+
+const KEYS: usize = 5;
+/// The number of words in each of the pieces that a test writes.
+const PIECE: usize = 2000;
+
+/// The application in `tests/foreign/java/Counter.java` at work.
+struct StreamsCounter {
+    bootstrap: String,
+    application: Child,
+    state: tempfile::TempDir,
+    written: usize,
+}
+
+impl StreamsCounter {
+    /// Creates the topics and starts the application.
+    fn start(bootstrap: String, broker: &Broker) -> StreamsCounter {
+        require_java();
+        for (topic, partitions) in [("words", "3"), ("counts", "1")] {
+            output_of(&mut ottla(broker, &["topic", "create", topic, "--partitions", partitions]), b"");
+        }
+        librdkafka("counts.py", &[&bootstrap, "counts", "0"]);
+        let state = tempfile::tempdir().unwrap();
+        let application = StreamsCounter::launch(&bootstrap, &state);
+        StreamsCounter { bootstrap, application, state, written: 0 }
+    }
+
+    fn launch(bootstrap: &str, state: &tempfile::TempDir) -> Child {
+        let log = std::fs::File::create(state.path().join("log")).unwrap();
+        let mut command = java("Counter");
+        command.args([bootstrap, state.path().to_str().unwrap()]).stdin(Stdio::null());
+        command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap()
+    }
+
+    /// Writes another piece of words.
+    fn write(&mut self, broker: &Broker) {
+        let words: String = (self.written..self.written + PIECE).map(|n| format!("{}:{n}\n", n % KEYS)).collect();
+        output_of(&mut ottla(broker, &["produce", "words", "-K"]), words.as_bytes());
+        self.written += PIECE;
+    }
+
+    /// Kills the application, and starts it again.
+    fn restart(&mut self) {
+        self.application.kill().unwrap();
+        self.application.wait().unwrap();
+        self.application = StreamsCounter::launch(&self.bootstrap, &self.state);
+    }
+
+    /// Waits until all words are counted, and checks that no count is missing or doubled.
+    #[track_caller]
+    fn assert_exact(&mut self) {
+        let ended = self.application.try_wait().unwrap();
+        let log = || std::fs::read_to_string(self.state.path().join("log")).unwrap();
+        assert!(ended.is_none(), "the application ended: {}", log());
+        let counts = librdkafka("counts.py", &[&self.bootstrap, "counts", &self.written.to_string()]);
+        let expected: Vec<usize> = (1..=self.written / KEYS).collect();
+        for key in 0..KEYS {
+            assert_eq!(counts[key.to_string()], serde_json::json!(expected), "key {key}");
+        }
+    }
+}
+
+impl Drop for StreamsCounter {
+    fn drop(&mut self) {
+        let _ = self.application.kill();
+        let _ = self.application.wait();
+    }
+}
+
+#[test(needs_tools)]
+fn streams_count_exactly_once_through_kills_of_the_broker_and_the_application() {
+    let mut broker = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]);
+    let mut counting = StreamsCounter::start(broker.bootstrap().to_owned(), &broker);
+    counting.write(&broker);
+    counting.assert_exact();
+    counting.write(&broker);
+    broker.kill();
+    broker.start_again_there();
+    counting.write(&broker);
+    counting.restart();
+    counting.write(&broker);
+    counting.assert_exact();
+}
+
+#[test(needs_tools)]
+fn streams_count_exactly_once_while_each_node_is_killed() {
+    let mut nodes = Nodes::start(3);
+    let mut counting = StreamsCounter::start(nodes.addresses(), nodes.running());
+    for id in 1..=3 {
+        counting.write(nodes.running());
+        nodes.node_mut(id).kill();
+        counting.write(nodes.running());
+        nodes.node_mut(id).start_again_there();
+        for topic in ["words", "counts", "__transaction_state", "__consumer_offsets"] {
+            nodes.until_in_sync(topic);
+        }
+    }
+    counting.assert_exact();
+}
