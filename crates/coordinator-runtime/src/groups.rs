@@ -1,19 +1,6 @@
-//! The coordinators of this node: they keep the state of consumer groups as records in `__consumer_offsets`.
+//! The group coordinators of this node: they keep the state of consumer groups as records in `__consumer_offsets`.
 //!
-//! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group. The
-//! partition with the state of its groups is a *shard*. A node loads a shard when it begins to lead the partition, and drops the
-//! shard when another broker does. Crate `coordinator` decides without I/O: a request and the state give
-//! records and responses. This module carries that out.
-//!
-//! - [`shard`]: one shard. A request locks it on the thread of its connection, takes a step, and appends the records of the step
-//!   as one batch before it unlocks the shard.
-//! - [`steps`]: the interface for request handlers. A response leaves when the records that it depends on are committed.
-//! - [`commit`]: waits until records are committed.
-//! - [`slot`]: the responses to requests that a later step answers.
-//! - [`append`] and [`loading`]: writing and reading the log.
-//! - [`hosted`]: the shards that this node has. Transactions have such shards, too.
-//! - [`timers`]: the thread that runs the timers of all shards.
-//! - [`departures`]: a node that is stopping waits a moment for members to leave.
+//! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group. Crate `coordinator` decides, and [`crate::shards`] loads, writes and commits. This module adds what only groups need: settings that change at run time, changes of topics, metrics, and a wait for members to leave when the node stops.
 
 mod member_departures;
 
@@ -66,7 +53,7 @@ impl ShardObserver<Shard> for GroupObserver {
 /// The numbers of shards, groups and members that this node coordinates, for the metrics.
 #[derive(Debug, Default)]
 pub struct GroupCounts {
-    /// The number of shards in service. A shard is one partition of `__consumer_offsets` with the groups that it stores.
+    /// The number of shards in service.
     pub shards: usize,
     /// The number of groups for each pair of group type and state.
     pub groups: BTreeMap<(&'static str, &'static str), usize>,
@@ -92,8 +79,7 @@ pub struct Dependencies {
 pub struct CoordinatorsThread {
     coordinators: Arc<GroupCoordinators>,
     thread: TimersThread<HostedShard>,
-    /// The threads that load groups from `__consumer_offsets`. When the node stops, the shards are unloaded first, which cancels
-    /// the loads, so that these threads end soon.
+    /// The threads that load shards.
     pool: Arc<Pool>,
 }
 
@@ -116,15 +102,17 @@ impl CoordinatorsThread {
     /// waiting group requests fail with NOT_COORDINATOR, and the threads end.
     pub fn stop(self) {
         let GroupCoordinators { shards, departures, .. } = &*self.coordinators;
+        // Members can leave only while their shards are in service.
         departures.wait(&shards.context().clock, || self.coordinators.member_count());
         shards.unload();
         self.thread.stop();
+        // This waits for the pool's threads. They end soon, because unloading has cancelled their loads.
         drop(self.pool);
     }
 }
 
 impl GroupCoordinators {
-    /// Creates group coordinators without groups. [`GroupCoordinators::published`] opens the shards that hold the groups.
+    /// Creates group coordinators without shards. [`GroupCoordinators::published`] opens them.
     pub fn new(dependencies: Dependencies) -> GroupCoordinators {
         let Dependencies { published, pool, metrics, config, broker } = dependencies;
         let departures = Arc::<MemberDepartures>::default();
@@ -161,7 +149,7 @@ impl GroupCoordinators {
         self.shard_of_group(group).is_ok()
     }
 
-    /// Returns all shards of this node: the partitions of `__consumer_offsets` that it leads, with their groups.
+    /// Returns all shards of this node.
     pub fn shards(&self) -> Vec<Arc<HostedShard>> {
         self.shards.all()
     }
@@ -187,12 +175,12 @@ impl GroupCoordinators {
         counts
     }
 
-    /// Adapts the shards, which hold the consumer groups, to a new view of the cluster: opens and unloads shards, changes
-    /// settings, and removes the offsets of deleted topics. The control thread calls it after it has published `next`, which
-    /// replaced `before`.
+    /// Adapts the shards to a new view of the cluster: opens and unloads shards, changes settings, and removes the offsets of deleted topics. The thread `hosting` calls it after it has published `next` in place of `before`.
     pub fn published(&self, before: &View, next: &View) {
         self.shards.host(next.topic(OFFSETS_TOPIC));
+        // After `host`, because the limit on records comes from the partition of a shard.
         self.configure(next.image());
+        // A view also changes without new metadata, for example when a log moves to another directory.
         if before.image().end() == next.image().end() {
             return;
         }
@@ -219,6 +207,7 @@ impl GroupCoordinators {
         }
         let in_use = &self.shards.context().settings;
         if settings != **in_use.load() {
+            // Stored first: a shard that is still loading takes the settings from here when it has finished.
             in_use.store(Arc::new(settings));
             self.shards().iter().for_each(|shard| shard.contain_panic(|shard| shard.configure()));
         }
@@ -253,6 +242,7 @@ struct TopicChanges {
 impl TopicChanges {
     fn between(before: &Image, next: &Image) -> TopicChanges {
         let mut changes = TopicChanges::default();
+        // By id, so that a topic that was deleted and created again under its name counts as deleted.
         for topic in before.topics().iter().filter(|topic| next.topic_by_id(topic.id).is_none()) {
             changes.deleted.push((Arc::clone(&topic.name), topic.id));
             changes.names.insert(Arc::clone(&topic.name));

@@ -1,15 +1,11 @@
 //! The transaction coordinators of this node, and what this node does for those of others.
 //!
-//! The hash of a transactional id selects a partition of `__transaction_state`, whose leader coordinates the transactions of the id. It
-//! keeps them in shards like those of consumer groups ([`crate::coordinators`]). Crate `coordinator` decides without I/O.
+//! The hash of a transactional id selects a partition of `__transaction_state`, whose leader coordinates the transactions of the id. It keeps them in [`crate::shards`], as a group coordinator keeps its groups. Crate `coordinator` decides without I/O.
 //!
-//! - [`thread`]: creates the coordinators, and starts and stops their threads.
-//! - [`changing`]: changes a transactional id for a request, and waits until the change is safe.
-//! - [`finishing`]: ends the transactions whose result is decided: all their partitions get a marker.
-//! - [`decided`]: the shards that have such transactions.
-//! - [`marking`]: writes markers to partitions of this node.
-//! - [`enrolling`]: asks the coordinator of a producer before the first batch of a transaction enters a partition.
-//! - [`links`]: the connections for requests to other brokers.
+//! - `thread` creates the coordinators, and starts and stops their threads.
+//! - `verification` asks the coordinator of a producer before the first batch of a transaction enters a partition.
+//! - `state_changes` changes a transactional id for a request, and waits until the change is committed.
+//! - `completion` ends the transactions whose result is decided: all their partitions get a marker. `completion_queue` has the shards with such transactions, and `markers` writes to the partitions of this node.
 
 mod completion;
 mod completion_queue;
@@ -31,7 +27,7 @@ use wire::ErrorCode;
 
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
-use completion_queue::DecidedShards;
+use completion_queue::CompletionQueue;
 pub use markers::mark;
 pub use thread::{Dependencies, TransactionsThread};
 pub use verification::{PartitionToVerify, Verification};
@@ -47,16 +43,15 @@ pub struct TransactionCoordinators {
     shards: HostedShards<Transactions>,
     /// The coordinators of groups, whose offsets may belong to a transaction.
     groups: Arc<GroupCoordinators>,
-    /// The connections for questions to the coordinators on other brokers.
-    enrolment_links: ProducerConnections,
-    /// The connections for markers. A question to a coordinator waits for the markers of the previous transaction, and
-    /// a broker handles the requests of a connection in order. So no marker may follow a question on its connection.
-    marker_links: ProducerConnections,
+    /// The connections for verifications at the coordinators on other brokers.
+    verification_connections: ProducerConnections,
+    /// The connections for markers. A verification waits for the markers of the previous transaction, and a broker handles the requests of a connection in order. So no marker may follow a verification on its connection.
+    marker_connections: ProducerConnections,
     published: Arc<ArcSwap<View>>,
     config: TransactionsConfig,
     broker: BrokerId,
     /// Tells the thread `transactions` which shards have transactions to end.
-    decided: Arc<DecidedShards>,
+    completion_queue: Arc<CompletionQueue>,
     /// Wakes the requests that wait for the end of a transaction.
     ended: Notify,
 }
@@ -90,7 +85,7 @@ impl TransactionCoordinators {
         self.shards.host(next.topic(TRANSACTIONS_TOPIC));
         // A shard may have been loaded before it could be found.
         for shard in self.shards.all() {
-            self.decided.add(shard.partition().index());
+            self.completion_queue.add(shard.partition().index());
         }
     }
 

@@ -1,9 +1,10 @@
 //! The counters of the node, and their text for Prometheus.
 //!
-//! Requests only add to counters that one event loop owns ([`requests`]) or that the lock of a partition guards ([`traffic`]).
-//! Everything else is read when Prometheus scrapes the node ([`scrape`]).
+//! Requests only add to counters that one event loop owns ([`requests`]) or that belong to a partition ([`partition_traffic`]). Everything else is read when Prometheus scrapes the node, which crate `broker` serves in the format of [`prometheus_text`].
+//!
+//! [`groups`] and [`replica_fetchers`] count the work of coordinators and followers, and [`page_cache`] measures how much of each log is in memory.
 
-mod denials;
+mod acl_denials;
 pub mod groups;
 pub mod histogram;
 pub mod page_cache;
@@ -22,25 +23,25 @@ use storage::OpenProgress;
 
 use groups::GroupCounters;
 use histogram::Histogram;
-use page_cache::ScrapeCursor;
+use page_cache::PageCacheQueryCursor;
 use replica_fetchers::ReplicaFetcherCounters;
-use requests::LoopCounters;
+use requests::EventLoopCounters;
 
 /// The counters and flags of a node that belong to no partition, for Prometheus and the health checks.
 #[derive(Debug)]
 pub struct Metrics {
     /// The clock that measures the durations of requests and flushes.
     pub clock: Clock,
-    loops: Mutex<Vec<Arc<LoopCounters>>>,
+    loops: Mutex<Vec<Arc<EventLoopCounters>>>,
     /// The durations of flushes.
     pub flushes: Mutex<Histogram>,
     /// The log at which the next scrape continues to query the page cache.
-    pub residency_cursor: ScrapeCursor,
+    pub residency_cursor: PageCacheQueryCursor,
     /// `true` once the metadata log has failed. Topics cannot be changed until the node is started again.
     pub metadata_failed: AtomicBool,
     /// The number of lines that are missing in the audit log.
     pub audit_lost: Arc<AtomicU64>,
-    /// `true` once the control thread, which changes the cluster metadata, has ended.
+    /// `true` once the thread `controller` or the thread `hosting` has ended.
     pub control_ended: AtomicBool,
     /// `true` once a thread for periodic tasks has ended. These threads apply retention and write checkpoints.
     pub tasks_ended: AtomicBool,
@@ -48,11 +49,11 @@ pub struct Metrics {
     pub cleaner_ended: AtomicBool,
     /// `true` once the thread that checks old segments for damage has ended.
     pub scrubber_ended: AtomicBool,
-    /// `true` once the thread that runs the timers of consumer groups has ended.
+    /// `true` once a thread that runs the timers of groups or transactions has ended.
     pub coordinators_ended: AtomicBool,
-    /// `true` once a task that copies partitions from another broker has panicked.
+    /// `true` once a task of a replica fetcher has panicked.
     pub followers_ended: AtomicBool,
-    /// The counters of fetches from other brokers.
+    /// The counters of the replica fetchers.
     pub followers: Arc<ReplicaFetcherCounters>,
     /// The counters of commits and rebalances of consumer groups.
     pub groups: Arc<GroupCounters>,
@@ -102,7 +103,7 @@ impl Metrics {
             clock,
             loops: Mutex::default(),
             flushes: Mutex::default(),
-            residency_cursor: ScrapeCursor::default(),
+            residency_cursor: PageCacheQueryCursor::default(),
             metadata_failed: AtomicBool::new(false),
             audit_lost: Arc::default(),
             control_ended: AtomicBool::new(false),
@@ -139,6 +140,7 @@ impl Metrics {
         let began = self.clock.monotonic();
         flush();
         let took = self.clock.monotonic().saturating_sub(began);
+        // All flush threads share the histogram, which takes one writer at a time.
         self.flushes.lock().unwrap_or_else(PoisonError::into_inner).observe(took);
     }
 
@@ -148,11 +150,13 @@ impl Metrics {
             return;
         }
         self.recovery_logs.store(progress.logs as u64, Relaxed);
+        // Several threads open logs, so their reports may arrive out of order.
         self.recovery_logs_done.fetch_max(progress.logs_done as u64, Relaxed);
     }
 
     /// Records that the node has opened all logs at its start, and the time `took` that it needed.
     pub fn note_recovered(&self, took: Duration) {
+        // At least 1, because 0 says that the logs are still being opened.
         self.recovery_ns.store(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX).max(1), Relaxed);
     }
 
@@ -170,7 +174,7 @@ impl Metrics {
     }
 
     /// Returns the counters of all event loops.
-    pub fn lock_loops(&self) -> MutexGuard<'_, Vec<Arc<LoopCounters>>> {
+    pub fn lock_loops(&self) -> MutexGuard<'_, Vec<Arc<EventLoopCounters>>> {
         self.loops.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -39,9 +39,9 @@ impl CachedBytes {
 /// The index of the log whose page cache use the next scrape queries first. Logs may come and go between scrapes, which shifts it
 /// a little.
 #[derive(Debug, Default)]
-pub struct ScrapeCursor(AtomicUsize);
+pub struct PageCacheQueryCursor(AtomicUsize);
 
-impl ScrapeCursor {
+impl PageCacheQueryCursor {
     /// Calls `query` for the items of `all`, beginning where the last call stopped and going on from the start after the end.
     /// Stops when `is_over` returns true or each item was queried once, but queries at least one.
     pub fn advance<T>(
@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn a_scrape_begins_where_the_last_one_stopped_and_queries_no_log_twice() {
-        let cursor = ScrapeCursor::default();
+        let cursor = PageCacheQueryCursor::default();
         let scrape = |count: usize, queries_max: u32| {
             let (queried, left) = (RefCell::new(Vec::new()), Cell::new(queries_max));
             let is_over = || {

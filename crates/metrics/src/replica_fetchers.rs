@@ -1,4 +1,4 @@
-//! Counts the work of this node's followers, which copy partitions from other brokers.
+//! Counts the work of this node's replica fetchers, which copy partitions from other brokers.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -14,7 +14,7 @@ pub struct ReplicaFetcherCounters {
     new_copies: AtomicU64,
 }
 
-/// The mark of a partition that this node can't copy from its leader at the moment. Dropping the mark removes it.
+/// A guard that counts a partition as stalled, because this node can't copy it from its leader, until it is dropped.
 #[derive(Debug)]
 pub struct StalledPartitionGuard(Arc<ReplicaFetcherCounters>);
 

@@ -15,7 +15,7 @@ use host::Clock;
 use net::Counter;
 use wire::{ApiKey, ErrorCode};
 
-use crate::denials::DenialCounters;
+use crate::acl_denials::DenialCounters;
 use crate::histogram::Histogram;
 
 /// The number of APIs whose requests are counted. It lies above Kafka's highest API key and leaves room for Ottla's own APIs at
@@ -24,16 +24,16 @@ const APIS: usize = 128;
 
 thread_local! {
     /// The counters of the event loop that runs on this thread.
-    static COUNTERS: RefCell<Option<Arc<LoopCounters>>> = const { RefCell::new(None) };
+    static COUNTERS: RefCell<Option<Arc<EventLoopCounters>>> = const { RefCell::new(None) };
 }
 
 /// The counters of requests and responses that one event loop has handled.
 #[derive(Debug)]
-pub struct LoopCounters {
+pub struct EventLoopCounters {
     clock: Clock,
-    /// The time at which the event loop last began a turn (one read from a connection), in nanoseconds of the monotonic clock.
+    /// The time at which the event loop last began a turn, in nanoseconds of the monotonic clock.
     turn_began_ns: AtomicU64,
-    /// The request counters of each API; see [`LoopCounters::api`] for the index.
+    /// The request counters of each API; see [`EventLoopCounters::api`] for the index.
     apis: Box<[ApiCounters; APIS]>,
     /// The number of errors in responses, by API key and error code.
     pub errors: Mutex<BTreeMap<(i16, i16), u64>>,
@@ -41,7 +41,7 @@ pub struct LoopCounters {
     pub refused: Counter,
     /// The time for which clients had to pause because they had used up a quota, in milliseconds.
     pub throttled_ms: Counter,
-    /// The operations that access rules have denied.
+    /// The operations that ACLs have denied.
     pub denials: Mutex<DenialCounters>,
 }
 
@@ -62,10 +62,10 @@ pub struct ApiCounters {
     pub waits_ended: Counter,
 }
 
-impl LoopCounters {
-    fn new(clock: Clock) -> LoopCounters {
+impl EventLoopCounters {
+    fn new(clock: Clock) -> EventLoopCounters {
         let apis: Vec<ApiCounters> = (0..APIS).map(|_| ApiCounters::default()).collect();
-        LoopCounters {
+        EventLoopCounters {
             clock,
             turn_began_ns: AtomicU64::new(0),
             apis: apis.try_into().expect("the vector has APIS elements"),
@@ -86,19 +86,19 @@ impl LoopCounters {
 }
 
 /// Creates request counters for the calling thread, an event loop, and returns them; `None` when the thread has some already.
-pub fn install(clock: &Clock) -> Option<Arc<LoopCounters>> {
+pub fn install(clock: &Clock) -> Option<Arc<EventLoopCounters>> {
     COUNTERS.with_borrow_mut(|counters| {
         if counters.is_some() {
             return None;
         }
-        let new = Arc::new(LoopCounters::new(clock.clone()));
+        let new = Arc::new(EventLoopCounters::new(clock.clone()));
         *counters = Some(Arc::clone(&new));
         Some(new)
     })
 }
 
 /// Calls `count` with the request counters of the calling thread, if it is an event loop.
-fn with_counters(count: impl FnOnce(&LoopCounters)) {
+fn with_counters(count: impl FnOnce(&EventLoopCounters)) {
     // A thread that is ending may have dropped its counters already.
     let _ = COUNTERS.try_with(|counters| {
         if let Some(counters) = &*counters.borrow() {
@@ -107,8 +107,7 @@ fn with_counters(count: impl FnOnce(&LoopCounters)) {
     });
 }
 
-/// Stores the present time as the beginning of a turn, which is one read from a connection. It counts as the arrival of all
-/// requests of the turn.
+/// Stores the present time as the beginning of a turn. It counts as the arrival of all requests of the turn.
 pub fn turn_began() {
     with_counters(|counters| {
         let now = counters.clock.monotonic().as_nanos();
@@ -116,8 +115,7 @@ pub fn turn_began() {
     });
 }
 
-/// Returns the time at which the present turn (one read from a connection) began, on the monotonic clock. It counts as the
-/// arrival of the turn's requests.
+/// Returns the time at which the present turn began, on the monotonic clock. It counts as the arrival of the turn's requests.
 pub fn arrival() -> Duration {
     let mut began = Duration::ZERO;
     with_counters(|counters| began = Duration::from_nanos(counters.turn_began_ns.load(Relaxed)));
@@ -159,7 +157,7 @@ pub fn refused() {
     with_counters(|counters| counters.refused.add(1));
 }
 
-/// Counts an operation of the API `api` that access rules deny, on a resource of the type `resource_type`. Returns `None` if the denial
+/// Counts an operation of the API `api` that ACLs deny, on a resource of the type `resource_type`. Returns `None` if the denial
 /// must not be logged, because too many were; otherwise the number of those that are missing in the log.
 pub fn denied(api: ApiKey, resource_type: &'static str) -> Option<u64> {
     let mut unlogged = None;

@@ -1,4 +1,4 @@
-//! The connections for requests to other brokers, as coordinators of transactions or leaders of their partitions.
+//! The connections for requests to other brokers: to transaction coordinators, to leaders of partitions, and to replicas that repair a log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use wire::{Message, Request};
 
 use crate::view::View;
 
-/// The way from this node to other brokers.
+/// The settings of connections from this node to other brokers, and the source of their addresses.
 #[derive(Clone)]
 pub struct BrokerRoute {
     /// The latest view of the cluster, with the addresses of the brokers.
@@ -51,6 +51,7 @@ impl BrokerConnections {
                 self.links.get(broker.0).ok()?
             }
         };
+        // Set for each request, because a broker may have registered again with another address.
         link.set_addresses(self.addresses(&self.published.load(), broker));
         timeout(self.request_timeout, link.call(request)).await.ok()?.ok()
     }
@@ -70,11 +71,11 @@ impl BrokerConnections {
 }
 
 /// The largest number of connections in [`ProducerConnections`] to one broker.
-const LANES: usize = 4;
+const CONNECTIONS_PER_BROKER: usize = 4;
 
 /// Several connections to each other broker, among which producers are divided. A request waits for the replicas of a
 /// partition, and delays only those behind it on its connection. The requests for one producer stay in order.
-pub struct ProducerConnections([BrokerConnections; LANES]);
+pub struct ProducerConnections([BrokerConnections; CONNECTIONS_PER_BROKER]);
 
 impl ProducerConnections {
     /// Creates the connections, which run on `runtime`. None is open yet.
@@ -84,6 +85,6 @@ impl ProducerConnections {
 
     /// Returns the connections for the requests that concern a producer.
     pub fn of(&self, producer: ProducerId) -> &BrokerConnections {
-        &self.0[producer.0.rem_euclid(LANES as i64) as usize]
+        &self.0[producer.0.rem_euclid(CONNECTIONS_PER_BROKER as i64) as usize]
     }
 }

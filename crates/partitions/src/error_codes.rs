@@ -5,7 +5,7 @@ use record::{Invalid, InvalidKind, RecordFault};
 use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StaleEnd};
 use wire::{ErrorCode, KafkaError};
 
-use crate::partition::{DeleteRecordsError, PartitionAppendError, PartitionEndError};
+use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError};
 
 /// Returns whether the response to a Produce request contains the message that [`invalid_batch`] returns for the error `invalid`.
 /// For most errors Apache Kafka sends only the code, and clients show a message of their own.
@@ -44,8 +44,8 @@ fn rejected_records(faults: &[RecordFault]) -> String {
     let fault = |fault: &RecordFault| format!("RecordError(batchIndex={}, message='{}')", fault.index, fault.message);
     let first: Vec<_> = faults.iter().take(3).map(fault).collect();
     format!(
-        "One or more records have been rejected due to {} record errors in total, and only showing the first three errors \
-         at most: [{}]",
+        "One or more records have been rejected due to {} record errors in total, and only showing the first three \
+         errors at most: [{}]",
         faults.len(),
         first.join(", ")
     )
@@ -78,15 +78,15 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
 }
 
 /// Returns the error code for a transaction coordinator whose marker could not be written to a partition.
-pub fn end_transaction_failure(error: &PartitionEndError) -> ErrorCode {
+pub fn end_transaction_failure(error: &MarkerAppendError) -> ErrorCode {
     match error {
-        PartitionEndError::Partition(error) => append_failure(error).code,
-        PartitionEndError::Log(EndTransactionError::Stale(StaleEnd::Epoch { .. })) => ErrorCode::INVALID_PRODUCER_EPOCH,
-        PartitionEndError::Log(EndTransactionError::Stale(StaleEnd::Coordinator { .. })) => {
+        MarkerAppendError::Partition(error) => append_failure(error).code,
+        MarkerAppendError::Log(EndTransactionError::Stale(StaleEnd::Epoch { .. })) => ErrorCode::INVALID_PRODUCER_EPOCH,
+        MarkerAppendError::Log(EndTransactionError::Stale(StaleEnd::Coordinator { .. })) => {
             ErrorCode::TRANSACTION_COORDINATOR_FENCED
         }
-        PartitionEndError::Log(EndTransactionError::Append(AppendError::StorageFull)) => disk_full().code,
-        PartitionEndError::Log(EndTransactionError::Append(_)) => ErrorCode::KAFKA_STORAGE_ERROR,
+        MarkerAppendError::Log(EndTransactionError::Append(AppendError::StorageFull)) => disk_full().code,
+        MarkerAppendError::Log(EndTransactionError::Append(_)) => ErrorCode::KAFKA_STORAGE_ERROR,
     }
 }
 

@@ -1,17 +1,17 @@
 //! Partition reads for fetches, and fetch sessions (KIP-227).
 //!
-//! The node keeps the sessions, so these files know neither the node nor its handlers. The Fetch handler builds on them.
+//! [`PartitionRead`] is one attempt to read a partition. [`FetchSessions`] caches the sessions, and [`SessionPartitions`] knows which partitions of a session have changed. The Fetch handler of crate `api` builds on them.
 
-mod client;
 mod limits;
 mod partition_read;
+mod requester;
 mod session;
 mod session_cache;
 mod session_partitions;
 
-pub use client::{FetchClient, FollowerBroker, LeaderSide, is_from_follower};
 pub use limits::{FetchLimits, READ_COMMITTED, READ_UNCOMMITTED};
 pub use partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TOPIC_IDS_FROM};
+pub use requester::{FetchClient, FollowerBroker, LeaderSide, is_from_follower};
 pub use session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, UpdatedSession};
 pub use session_cache::{FetchSessions, SessionOwner};
 pub use session_partitions::{NewSessionPartition, PartitionChange, SessionPartitions};

@@ -3,7 +3,7 @@
 
 mod log_dir_move;
 mod log_opener;
-mod logs_open;
+mod logs_open_flag;
 mod replica_integrity;
 mod stray_logs;
 
@@ -26,8 +26,8 @@ use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
 pub use log_dir_move::{FinishedCopy, LogDirMove};
 pub use log_opener::LogOpener;
-use log_opener::{LogUnavailable, NeededLog};
-pub use logs_open::LogsOpen;
+use log_opener::{LogToOpen, LogUnavailableError};
+pub use logs_open_flag::LogsOpen;
 pub use replica_integrity::{DoubtfulReplicas, ReplicaIntegrity};
 pub use stray_logs::KnownTopics;
 use stray_logs::LogOwner;
@@ -44,7 +44,7 @@ pub struct ReplicationParts {
     pub rates: ThrottledRates,
 }
 
-/// The part of the control thread that opens the logs of this node's partitions, and takes them out of service.
+/// The part of the thread `hosting` that opens the logs of this node's partitions, and takes them out of service.
 pub struct HostedLogs {
     opener: LogOpener,
     broker: BrokerId,
@@ -57,7 +57,7 @@ pub struct HostedLogs {
     /// The threads that flush logs: a pool for each log directory, so that a slow disk delays only its own logs. They end when
     /// all logs are closed and this value is dropped.
     flush_pools: Vec<Arc<Pool>>,
-    /// The queues of logs to flush to disk, one for each log directory.
+    /// One queue for each log directory.
     flush_queues: Vec<FlushQueue<Partition>>,
     replication: ReplicationParts,
     trash: Trash,
@@ -71,7 +71,7 @@ pub struct HostedLogs {
 }
 
 impl HostedLogs {
-    /// Creates the part of the control thread that opens the logs of `broker`; no log is open yet. `defaults` and `cordoned` come
+    /// Creates the part of the thread `hosting` that opens the logs of `broker`; no log is open yet. `defaults` and `cordoned` come
     /// from the configuration file. `flush_pools` has a pool for each log directory.
     pub fn new(
         opener: LogOpener,
@@ -131,6 +131,7 @@ impl HostedLogs {
             }
             leftovers.extend(beside_logs.into_iter().map(|leftover| (index, leftover)));
         }
+        // Before the leftovers are handled, because the older one of two logs becomes a leftover.
         let older = dirs.resolve_duplicates()?;
         // Renaming the older logs has made the list outdated.
         self.listed = if older.is_empty() { listed } else { ListedLogs::default() };
@@ -165,6 +166,7 @@ impl HostedLogs {
             match known.owner(name, id) {
                 LogOwner::Partition => served.push((name.clone(), id)),
                 LogOwner::DeletedTopic | LogOwner::OtherBrokers => gone.push(name.as_str()),
+                // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
                 LogOwner::Unknown => strays.push(name.as_str()),
             }
         }
@@ -195,6 +197,7 @@ impl HostedLogs {
             copy.abandon();
             return None;
         };
+        // From here on the log takes no append and no truncation, so the count below is final and the copy can catch up.
         let Some(log) = partition.retire_to_move() else {
             tracing::error!(
                 topic = &*hosted.name,
@@ -215,6 +218,7 @@ impl HostedLogs {
             MoveResult { log: Ok(log), error: Some(error), set_aside: None }
         };
         if let Some(path) = set_aside {
+            // Delayed, because responses on their way may still read the old files.
             self.trash.add(path, now + partition.file_delete_delay());
         }
         match error {
@@ -234,8 +238,9 @@ impl HostedLogs {
         }
         let (_, metadata) =
             topic.partitions().find(|(one, _)| *one == index).expect("the metadata has every partition of the view");
+        // Also after a failed move: the old partition is retired, so a new one must serve whichever log came back.
         let next =
-            self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailable::from), Some(partition));
+            self.partition(topic, index, metadata, &settings, log.map_err(LogUnavailableError::from), Some(partition));
         let replaced = |one: &HostedPartition| match one {
             HostedPartition::Open(one) if Arc::ptr_eq(one, partition) => next.clone(),
             other => other.clone(),
@@ -258,6 +263,7 @@ impl HostedLogs {
         let lacks = topics.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| is_complete(topic, hosted)));
         let lacks = lacks.map(|(topic, hosted)| (&**topic, hosted)).collect();
         let is_new = self.is_started;
+        // Valid for this call only, which creates and renames logs.
         let listed = std::mem::take(&mut self.listed);
         let opened = self.open_topics(view, lacks, is_new, &listed);
         self.is_started = true;
@@ -297,6 +303,7 @@ impl HostedLogs {
                     continue;
                 }
                 let is_new_epoch = |before: &metadata::Partition| before.leader_epoch != metadata.leader_epoch;
+                // Before `follow`, which raises the high watermark by this rule.
                 partition.count_like_controllers(metadata, next.image());
                 partition.follow(metadata, self.broker, self.opener.clock.monotonic());
                 // The leader may know the end of a log that has only moved to another directory, and relies on it for the whole epoch.
@@ -313,6 +320,7 @@ impl HostedLogs {
                 }
             }
         }
+        // Last, so that a fetcher finds its partitions in the new epoch and without their damaged ends.
         self.replication.followers.follow(followed);
     }
 
@@ -348,10 +356,11 @@ impl HostedLogs {
         for ((topic, hosted), settings) in topics.iter().zip(&settings) {
             let here = topic.partitions().filter(|(_, partition)| self.has_replica(partition));
             let closed = here.filter(|(index, _)| open_partition(*hosted, *index).is_none());
-            needed.extend(closed.map(|(index, _)| NeededLog {
+            needed.extend(closed.map(|(index, _)| LogToOpen {
                 name: log_name(&topic.name, index),
                 topic_id: topic.id,
                 config: Arc::clone(settings.log()),
+                // An offline partition may have its log in a failed directory, and must not get an empty one.
                 is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
             }));
         }
@@ -364,6 +373,7 @@ impl HostedLogs {
                 if !self.has_replica(partition) {
                     return HostedPartition::Elsewhere;
                 }
+                // The results are in the order of `needed`, which was built by the same walk.
                 let log = logs.next().expect("the opener returns one result for each needed log");
                 self.partition(topic, index, partition, settings, log, None)
             };
@@ -394,12 +404,12 @@ impl HostedLogs {
         index: PartitionIndex,
         partition: &metadata::Partition,
         settings: &Arc<TopicSettings>,
-        log: Result<Log, LogUnavailable>,
+        log: Result<Log, LogUnavailableError>,
         moved: Option<&Partition>,
     ) -> HostedPartition {
         let log = log.inspect_err(|error| match error {
             // The start has logged this error already. Later attempts repeat it every 30 s.
-            LogUnavailable::Missing if self.is_started => {}
+            LogUnavailableError::Missing if self.is_started => {}
             _ => {
                 tracing::error!(
                     topic = &*topic.name,
@@ -414,6 +424,7 @@ impl HostedLogs {
             let alterations = self.replication.alterations.clone();
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
             let open = Arc::new(open);
+            // Before `follow`, which would otherwise start the replication without the followers' progress.
             moved.into_iter().for_each(|moved| open.continue_from(moved));
             open.follow(partition, self.broker, self.opener.clock.monotonic());
             HostedPartition::Open(open)
@@ -427,6 +438,7 @@ impl HostedLogs {
         for (at, dir) in self.opener.dirs.working() {
             let partitions = view.topics().flat_map(|topic| topic.open_partitions());
             let here = partitions.filter(|partition| Arc::ptr_eq(partition.dir(), dir));
+            // Begun before the sync, so that only records that the sync covers count as durable.
             let begun = here.filter_map(|partition| Some((Arc::clone(partition), partition.begin_common_flush()?)));
             let begun: Vec<_> = begun.collect();
             if begun.is_empty() {
@@ -600,6 +612,7 @@ impl HostedLogs {
                     HostedPartition::Elsewhere => continue,
                 };
                 let closing = &mut closing[dirs.index_of(partition.dir())];
+                // Before the partition retires, because only a log in use notes its high watermark.
                 partition.note_high_watermark();
                 match partition.retire() {
                     RetiredLog::Log(log) => closing.logs.push(log),
@@ -610,6 +623,7 @@ impl HostedLogs {
         }
         let threads = self.opener.threads;
         if let Some(own) = view.image().broker(self.broker) {
+            // Before the mark of a clean shutdown, which stores the epoch for the next registration (KIP-966).
             dirs.all().iter().for_each(|dir| dir.set_broker_epoch(own.epoch));
         }
         in_parallel(closing, |one| one.run(threads));
@@ -635,6 +649,7 @@ impl DirShutdown<'_> {
             tracing::error!(%error, "a log could not be closed; the next start recovers it");
             is_clean = false;
         }
+        // The mark comes last, and only if all logs are on disk: with it, the next start skips their recovery.
         if is_clean && let Err(error) = self.dir.mark_clean_shutdown() {
             tracing::error!(
                 %error,

@@ -2,9 +2,10 @@
 //!
 //! A [`partition`] is a log with its lock, its role and the requests that wait for it. The [`view`] finds partitions by name or id.
 //!
-//! - [`fetch`] reads partitions for consumers and followers, and [`replica_fetcher`] copies them from their leaders.
+//! - [`fetch`] reads partitions for consumers and followers, and [`replica_fetcher`] copies them from their leaders, both within the rates of [`replication_throttle`].
 //! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
 //! - [`maintenance`] applies retention, compacts logs and repairs damage.
+//! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers write, and [`broker_connections`] reaches other brokers.
 //!
 //! Not in this crate: the files of one log (`storage`), the rules of replication (`replica`), and request handlers (`api`).
 
@@ -32,7 +33,7 @@ pub struct Partitions {
     pub log_dirs: Arc<log_dirs::LogDirs>,
     /// The files of deleted logs and segments, which are removed after `file.delete.delay.ms`.
     pub trash: log_dirs::Trash,
-    /// Tells whether the logs are open. Until then clients wait.
+    /// The flag that is set once the logs are open. Until then clients wait.
     pub logs_open: Arc<hosting::LogsOpen>,
     /// The fetch sessions of all clients (KIP-227).
     pub fetch_sessions: fetch::FetchSessions,

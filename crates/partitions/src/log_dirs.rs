@@ -152,6 +152,7 @@ impl LogDirs {
     /// # Errors
     /// All working directories are cordoned or full.
     pub fn check_new_logs(&self) -> Result<(), NoDirForNewLogs> {
+        // A copy, so that the lock is not held while the disks are asked for their free space.
         let cordoned = self.lock_cordoned().clone();
         if self.working().next().is_none() {
             return Ok(());
@@ -192,6 +193,7 @@ impl LogDirs {
                 Err(error) => failed = Some(error),
             }
         }
+        // After an error the log is not known to be missing, so the caller must not create it.
         failed.map_or(Ok(location), Err)
     }
 
@@ -288,6 +290,7 @@ impl LogDirs {
                     );
                     let aside = self.dirs[older].set_all_aside(&[&log], kind)?;
                     set_aside.extend(aside.into_iter().map(|leftover| (older, leftover)));
+                    // The mark goes last: after a crash before the rename, it must still say which log is the newer one.
                     self.dirs[newer].forget_move(&log)?;
                     seen.insert(log, newer);
                 }
@@ -315,9 +318,9 @@ impl LogDirs {
 pub enum DuplicateLogError {
     /// The log lies in two log directories, and neither log is known to be the older one.
     #[error(
-        "the partition {log} lies in both {one} and {other}, and one of them is outdated: a log directory was missing while the \
-         partition was created again, or the partition was copied by hand. Move the outdated one out of its log directory, then start \
-         again"
+        "the partition {log} lies in both {one} and {other}, and one of them is outdated: a log directory was missing \
+         while the partition was created again, or the partition was copied by hand. Move the outdated one out of its \
+         log directory, then start again"
     )]
     Twice {
         /// The name of the log, `<topic>-<partition>`.

@@ -1,12 +1,12 @@
 //! One partition of which this node has a replica: its log, its high watermark, and the requests that wait for either.
 //!
-//! The partition stays the same object while its leader changes. [`leading`] applies the roles that the metadata gives to this node.
-//! Only the leader takes records from producers.
+//! The partition stays the same object while its leader changes. `leader` applies the roles that the metadata gives to this node, and `follower` applies the responses of another leader. Only the leader takes records from producers.
 //!
-//! With a single replica, the high watermark is an end of the log. With several, the partition has a [`replication`] state, too.
+//! With a single replica, the high watermark is an end of the log. With several, the partition has a `replication` state, too.
 //!
-//! Event loops share a partition behind an `Arc`. An append holds the lock of the log ([`guarded_log`]), never across an `await`;
-//! readers take no lock. A flush syncs without that lock, on a thread of [`flushing`].
+//! Event loops share a partition behind an `Arc`. An append holds the lock of the log (`log_lock`), never across an `await`; readers take no lock. A flush syncs without that lock, on a thread of the [`FlushQueue`].
+//!
+//! The order of locks is: `syncing`, the log, the leader's state in `replication`.
 
 mod ack_point;
 mod acknowledgement;
@@ -44,17 +44,17 @@ use wire::ErrorCode;
 pub use ack_point::AckPoint;
 pub use acknowledgement::AckWaiter;
 use cleaner_state::CleanerState;
-pub use errors::{DeleteRecordsError, PartitionAppendError, PartitionEndError, RetentionError};
-pub use fetch_session_changes::SessionChanges;
+pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
+pub use fetch_session_changes::FetchSessionChanges;
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use follower::{FetchFrom, FollowerAppendError, LeaderBounds, RemovedFiles, Truncation};
+pub use follower::{FetchPosition, FollowerAppendError, LeaderOffsets, RemovedFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
-pub use leadership::Tenure;
+pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
 pub use log_lock::RetiredLog;
-use log_lock::{GuardedLog, LogState};
-use replication::Replication;
+use log_lock::{LogLock, LogState};
+use replication::ReplicationState;
 pub use waiters::{WaiterId, Waiters};
 
 /// A partition of which this node has a replica, with its open log.
@@ -64,19 +64,19 @@ pub struct Partition {
     /// The leader epoch, and whether this node leads the partition. It changes only while `log` is locked.
     leadership: SharedLeadership,
     /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
-    replication: OnceLock<Box<Replication>>,
+    replication: OnceLock<Box<ReplicationState>>,
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
     exempts_adding: AtomicBool,
     /// The queue of partitions whose in-sync set should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
-    log: GuardedLog,
+    log: LogLock,
     reader: LogReader,
     dir: Arc<LogDir>,
     /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach all replicas
     /// in sync.
     fetch_waiters: Waiters,
-    /// The produce requests and the requests to group coordinators that wait until their records are on disk.
+    /// The produce requests and the requests to coordinators that wait until their records are on disk.
     flush_waiters: Waiters,
     flush_queue: FlushQueue<Partition>,
     flush_state: FlushState,
@@ -143,7 +143,7 @@ impl Partition {
             settings: ArcSwap::new(settings),
             reader: log.reader(),
             dir: Arc::clone(log.dir()),
-            log: GuardedLog::new(log),
+            log: LogLock::new(log),
             fetch_waiters: Waiters::default(),
             flush_waiters: Waiters::default(),
             flush_queue,
@@ -173,7 +173,7 @@ impl Partition {
     }
 
     /// Returns the present tenure, which changes when this node begins or ceases to lead the partition.
-    pub fn tenure(&self) -> Tenure {
+    pub fn tenure(&self) -> LeadershipTenure {
         self.leadership.tenure()
     }
 
@@ -243,14 +243,17 @@ impl Partition {
     ) -> Result<AckPoint, PartitionAppendError> {
         let decided = outcomes.len();
         let (appended, tenure) = self.log.with(|log| {
+            // Loaded under the lock of the log, which `follow` holds too, so that no batch gets an epoch that has ended.
             let Leadership { epoch, is_here } = self.leadership.load();
             if !is_here {
                 return Err(PartitionAppendError::NotLeader);
             }
             let appended = log.append(batches, epoch, now, outcomes);
             self.traffic.appended(batches, &outcomes[decided..]);
+            // Also under the lock: the tenure must be the one in which the batches were written.
             Ok((appended, self.leadership.tenure()))
         })??;
+        // Without the lock, and before the error is returned: some batches may have been written.
         self.log_has_grown();
         appended?;
         // A duplicate waits, too: the batch that it repeats may not be safe yet.
@@ -263,7 +266,7 @@ impl Partition {
         self.ack_point_in(self.leadership.tenure())
     }
 
-    fn ack_point_in(self: &Arc<Self>, tenure: Tenure) -> AckPoint {
+    fn ack_point_in(self: &Arc<Self>, tenure: LeadershipTenure) -> AckPoint {
         let end = self.reader.end().offset;
         let durable = self.settings.load().log.durable_before_ack(end);
         if durable > self.reader.durable_end().offset {
@@ -275,6 +278,7 @@ impl Partition {
     /// Syncs all records of the log to the disk, and wakes the requests that wait for that. Blocks. The threads of the
     /// [`FlushQueue`] call it, and the log cleaner.
     pub fn flush(&self) {
+        // Loaded before the sync, so that a failure doesn't condemn records that were appended during it.
         let end = self.reader.end().offset;
         match self.sync() {
             Ok(()) => self.flush_waiters.notify(self.reader.durable_end().offset),
@@ -284,10 +288,12 @@ impl Partition {
                     %error,
                     "the disk failed to sync records; they are not acknowledged"
                 );
+                // Stored before the waiters are woken, which then read it.
                 self.flush_failed_below.fetch_max(end.0, Ordering::AcqRel);
                 self.flush_waiters.notify_all();
             }
         }
+        // With `flush.messages=1` this replica counts only up to its durable end, which may have risen.
         self.advance_high_watermark();
     }
 
@@ -302,6 +308,7 @@ impl Partition {
         let begun = self.log.with(|log| log.is_unflushed().then(|| log.begin_flush()).transpose());
         // Without a log there is nothing to sync.
         let Some(flush) = begun.unwrap_or(Ok(None))? else { return Ok(()) };
+        // Without the lock of the log, so that appends go on while the disk works.
         flush.run()?;
         self.end_flush(flush);
         Ok(())
@@ -434,6 +441,7 @@ impl Partition {
     /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request that waits
     /// for the partition, which then fails.
     pub fn retire(&self) -> RetiredLog {
+        // The state changes before the wake-up, so that a woken request fails instead of waiting again.
         let retired = self.log.retire(LogState::Retired);
         self.wake_all();
         retired
@@ -451,6 +459,7 @@ impl Partition {
     /// request that waits for the partition; clients then refresh their metadata and find the partition again. Returns `None`,
     /// and changes nothing, when the log is broken or already taken away.
     pub fn retire_to_move(&self) -> Option<Log> {
+        // First, because only a log in use notes its high watermark.
         self.note_high_watermark();
         let log = self.log.take_to_move()?;
         self.wake_all();

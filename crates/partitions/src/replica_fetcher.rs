@@ -1,18 +1,18 @@
-//! Copies the partitions that other brokers lead (the follower's side of replication).
+//! The replica fetchers, which copy the partitions that other brokers lead.
 //!
 //! ```text
-//! hosting --Followed--> inbox of a leader --> task: fetch --> append to the logs --> fetch ..
+//! thread `hosting` --FollowedPartition--> inbox of a leader --> task: fetch --> append to the logs --> fetch ..
 //! ```
 //!
-//! | file | purpose |
+//! | module | purpose |
 //! |---|---|
-//! | `followers/leader.rs` | the task that copies all partitions of one leader |
-//! | `followers/lane.rs` | one connection of that task: a fetch, its response, and pauses after failures |
-//! | `followers/work.rs` | the partitions of a leader, and what the next fetch names |
-//! | `followers/answer.rs`, `followers/trouble.rs`, `followers/session.rs` | decisions: what follows from a response, when to try again, the fetch session |
-//! | `followers/copier.rs` | applies responses to the logs |
-//! | `followers/requests.rs` | the requests to leaders |
-//! | `followers/inbox.rs`, `followers/followed.rs` | the way of a partition to its task |
+//! | `followed_partition`, `partition_inbox` | the way of a partition to its task |
+//! | `fetcher_task` | the task that copies all partitions of one leader |
+//! | `fetch_loop` | one connection of that task: a fetch, its response, and pauses after failures |
+//! | `fetch_states` | the partitions of a leader, and what the next fetch names |
+//! | `fetch_outcome`, `backoff`, `session` | what follows from a response, when to try again, the fetch session |
+//! | `requests` | the requests to leaders |
+//! | `appender` | applies responses to the logs |
 //!
 //! The records of a response go from the buffer in which it arrived to the log, without another copy. One response of each leader is in
 //! memory at a time, two for a moment after partitions have come.
@@ -22,13 +22,13 @@
 mod appender;
 mod backoff;
 mod fetch_loop;
+mod fetch_outcome;
 mod fetch_states;
+mod fetcher_task;
 mod followed_partition;
-mod inbox;
-mod outcome;
+mod partition_inbox;
 mod requests;
 mod session;
-mod task;
 #[cfg(test)]
 pub mod testing;
 
@@ -44,19 +44,19 @@ use tokio::sync::oneshot;
 pub use appender::FollowerAppender;
 pub use fetch_loop::apply;
 pub use fetch_states::{FetchStates, NextStep};
+pub use fetcher_task::FetcherContext;
+use fetcher_task::FetcherTask;
 pub use followed_partition::{FollowedPartition, PartitionKey};
-use inbox::Inbox;
+use partition_inbox::PartitionInbox;
 pub use requests::{FetchSizes, fetch_request};
 pub use session::FollowerSession;
-pub use task::FetcherContext;
-use task::FetcherTask;
 
 /// The threads that copy partitions from other brokers. A clone is another handle to the same threads.
 #[derive(Clone)]
-pub struct ReplicaFetchers(Arc<Shared>);
+pub struct ReplicaFetchers(Arc<FetcherThreadPool>);
 
-struct Shared {
-    surroundings: Arc<FetcherContext>,
+struct FetcherThreadPool {
+    context: Arc<FetcherContext>,
     /// The threads `followers-N`, as far as they were needed; `None` once the node stops.
     threads: Mutex<Option<Vec<Option<FetcherThread>>>>,
 }
@@ -64,16 +64,16 @@ struct Shared {
 /// A thread that copies a part of the partitions, with a task for each leader.
 struct FetcherThread {
     runtime: Handle,
-    leaders: HashMap<BrokerId, Arc<Inbox>>,
+    leaders: HashMap<BrokerId, Arc<PartitionInbox>>,
     stop: oneshot::Sender<()>,
     thread: JoinHandle<()>,
 }
 
 impl ReplicaFetchers {
     /// Prepares the copying of partitions. The threads start with the first partitions.
-    pub fn new(surroundings: FetcherContext) -> ReplicaFetchers {
-        let threads = (0..surroundings.copier.settings.threads.max(1)).map(|_| None).collect();
-        ReplicaFetchers(Arc::new(Shared { surroundings: Arc::new(surroundings), threads: Mutex::new(Some(threads)) }))
+    pub fn new(context: FetcherContext) -> ReplicaFetchers {
+        let threads = (0..context.copier.settings.threads.max(1)).map(|_| None).collect();
+        ReplicaFetchers(Arc::new(FetcherThreadPool { context: Arc::new(context), threads: Mutex::new(Some(threads)) }))
     }
 
     /// Copies these partitions from their leaders, from now on. Doesn't wait. A partition that has another leader or epoch now replaces
@@ -99,12 +99,13 @@ impl ReplicaFetchers {
                     }
                 },
             };
-            thread.follow(followed, &self.0.surroundings);
+            thread.follow(followed, &self.0.context);
         }
     }
 
     /// Ends the copying of all partitions. Must be called before their logs are closed.
     pub fn stop(&self) {
+        // Taken out for good, so that a later `follow` starts no thread.
         let threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner).take();
         for FetcherThread { stop, thread, .. } in threads.into_iter().flatten().flatten() {
             let _ = stop.send(());
@@ -127,16 +128,17 @@ impl FetcherThread {
     }
 
     /// Gives a partition to the task for its leader, and starts that task if there is none.
-    fn follow(&mut self, followed: FollowedPartition, surroundings: &Arc<FetcherContext>) {
+    fn follow(&mut self, followed: FollowedPartition, context: &Arc<FetcherContext>) {
         let leader = followed.leader;
+        // A task without partitions closes its inbox and ends. The partition then comes back, and gets a new task.
         let refused = match self.leaders.get(&leader) {
             Some(inbox) => inbox.add(followed).err(),
             None => Some(followed),
         };
         let Some(followed) = refused else { return };
-        let inbox = Arc::new(Inbox::default());
+        let inbox = Arc::new(PartitionInbox::default());
         inbox.add(followed).unwrap_or_else(|_| unreachable!("a new inbox is open"));
-        let task = FetcherTask::new(Arc::clone(surroundings), leader, Arc::clone(&inbox), &self.runtime);
+        let task = FetcherTask::new(Arc::clone(context), leader, Arc::clone(&inbox), &self.runtime);
         self.runtime.spawn(task.run());
         self.leaders.insert(leader, inbox);
     }

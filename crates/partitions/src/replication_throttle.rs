@@ -60,6 +60,7 @@ impl Throttle {
         let rate = u128::from(self.rate.load(Relaxed).max(1));
         let needed = nanoseconds(u128::from(bytes) * 1_000_000_000 / rate);
         let now = nanoseconds(now.as_nanos());
+        // From `now` at the earliest: idle time earns no credit for a later burst.
         let add = |until: u64| Some(until.max(now).saturating_add(needed));
         let _ = self.busy_until.fetch_update(Relaxed, Relaxed, add);
     }

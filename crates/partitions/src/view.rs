@@ -1,6 +1,6 @@
 //! Gives request handlers a consistent view of the cluster: the metadata image together with the open partitions of that image.
 //!
-//! The control thread publishes a new view after each change. A request keeps its view, so the state doesn't change while it is
+//! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change while it is
 //! handled.
 
 use std::collections::HashMap;
@@ -22,7 +22,7 @@ const UNKNOWN_PARTITIONS_MAX: usize = 10_000;
 pub struct View {
     image: Arc<Image>,
     quorum: Arc<quorum::Status>,
-    /// The access rules in force; `None` if all clients may do everything.
+    /// The ACLs in force; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
     delegation: Option<Arc<TokenSecrets>>,
@@ -52,7 +52,7 @@ pub enum HostedPartition {
 }
 
 impl View {
-    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have the access rules of
+    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have the ACLs of
     /// their images.
     pub fn restricted(authorizer: Authorizer) -> View {
         View { authorizer: Some(Arc::new(authorizer)), ..View::default() }
@@ -132,6 +132,7 @@ impl View {
             next.by_name.insert(Arc::clone(&topic.name), Arc::clone(&topic));
             next.by_id.insert(topic.id, topic);
         }
+        // Images share what has not changed, so the authorizer is built again only after a change of the ACLs.
         if let Some(authorizer) = next.authorizer.as_mut().filter(|_| !Arc::ptr_eq(self.image.acls(), image.acls())) {
             let acls = image.acls().iter().map(|(_, acl)| Arc::clone(acl));
             *authorizer = Arc::new(authorizer.with_acls(acls));

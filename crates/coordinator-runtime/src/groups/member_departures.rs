@@ -24,9 +24,9 @@ pub struct MemberDepartures {
 }
 
 impl MemberDepartures {
-    /// Tells a node that is stopping that members may have left their groups; does nothing on other nodes. The caller holds the
-    /// lock of the groups' shard. Counting members takes the same lock, so the node misses no change.
+    /// Tells a node that is stopping that members may have left their groups; does nothing on other nodes. The caller holds the lock of the shard.
     pub fn groups_changed(&self) {
+        // Counting members takes the lock of the shard too. So if the flag is not set yet, the count sees this change.
         if self.is_awaited.load(Ordering::SeqCst) {
             *self.changes.lock().unwrap_or_else(PoisonError::into_inner) += 1;
             self.changed.notify_one();
@@ -38,6 +38,7 @@ impl MemberDepartures {
         self.is_awaited.store(true, Ordering::SeqCst);
         let deadline = clock.monotonic() + WAIT_MAX;
         loop {
+            // Read before the members are counted, so that a change in between ends the wait below at once.
             let seen = *self.changes.lock().unwrap_or_else(PoisonError::into_inner);
             let left = deadline.saturating_sub(clock.monotonic());
             // `members` locks shards, so it must run without the lock on `changes`: a thread that holds a shard may wait for that

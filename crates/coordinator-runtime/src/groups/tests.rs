@@ -25,7 +25,7 @@ use super::*;
 use crate::shards::{PendingCommit, PendingResponse, StepOutcome, append};
 
 /// A shard of `__consumer_offsets` on a simulated disk, in simulated time, for the tests.
-struct Fixture {
+struct ShardFixture {
     /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is dropped. The
     /// field order matters: the pool waits for that thread when it is dropped.
     held: Option<mpsc::SyncSender<()>>,
@@ -37,23 +37,23 @@ struct Fixture {
     _pools: [Arc<Pool>; 2],
 }
 
-impl Fixture {
-    fn new() -> Fixture {
-        Fixture::of(TopicConfig::default(), Pool::inline())
+impl ShardFixture {
+    fn new() -> ShardFixture {
+        ShardFixture::of(TopicConfig::default(), Pool::inline())
     }
 
     /// Returns a shard whose commits must wait for the disk. The flush thread is busy until the field `held` is dropped.
-    fn durable() -> Fixture {
+    fn durable() -> ShardFixture {
         let pool = Pool::new("held", 1).unwrap();
         let (release, held) = mpsc::sync_channel::<()>(1);
         pool.run(Box::new(move || _ = held.recv()));
-        Fixture {
+        ShardFixture {
             held: Some(release),
-            ..Fixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, pool)
+            ..ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, pool)
         }
     }
 
-    fn of(topic: TopicConfig, flush_pool: Pool) -> Fixture {
+    fn of(topic: TopicConfig, flush_pool: Pool) -> ShardFixture {
         let (sim, sim_clock) = (SimDisk::new(), SimClock::at(1_000_000));
         let disk = Disk::sim(sim.clone());
         disk.create_dir_all(Path::new("/data")).unwrap();
@@ -72,7 +72,7 @@ impl Fixture {
         };
         let context = Arc::clone(GroupCoordinators::new(dependencies).shards.context());
         let shard = HostedShard::open(Arc::clone(&partition), Arc::clone(&context));
-        Fixture { held: None, sim, sim_clock, partition, context, shard, _pools: [flush_pool, load_pool] }
+        ShardFixture { held: None, sim, sim_clock, partition, context, shard, _pools: [flush_pool, load_pool] }
     }
 
     /// Returns a second shard that loads its groups from the same log, as another start of the broker would.
@@ -137,7 +137,7 @@ fn response_error(waiting: &PendingResponse) -> Option<Result<ErrorCode, ErrorCo
 
 #[test]
 fn committed_offsets_survive_a_restart() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     for offset in [3, 5] {
         assert_eq!(commit(&fixture.shard, offset).unwrap().value, [ErrorCode::NONE]);
     }
@@ -148,7 +148,7 @@ fn committed_offsets_survive_a_restart() {
 /// The request arrives after the end of its transaction, and the next transaction of the producer must not commit its offset.
 #[test]
 fn an_offset_for_an_ended_transaction_is_refused() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let producer = |epoch| ProducerIdentity { id: ProducerId(7), epoch: ProducerEpoch(epoch) };
     let commit = |epoch: i16, offset| {
         let partitions = [TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() }];
@@ -166,10 +166,10 @@ fn an_offset_for_an_ended_transaction_is_refused() {
             fixture.shard.run_in_transaction(producer(epoch), |state, step| state.txn_offset_commit(step, &request));
         ran.map(|ran| ran.value)
     };
-    let enrol = |epoch| {
+    let verify = |epoch| {
         let ProducerIdentity { id, epoch } = producer(epoch);
-        let enrolment = fixture.partition.begin_enrolment(id, epoch, 0, Timestamp(0)).unwrap().unwrap();
-        fixture.partition.enrol(id, enrolment);
+        let guard = fixture.partition.begin_enrolment(id, epoch, 0, Timestamp(0)).unwrap().unwrap();
+        fixture.partition.enrol(id, guard);
     };
     let end = |epoch: i16, result| {
         let ProducerIdentity { id: producer_id, epoch: producer_epoch } = producer(epoch + 1);
@@ -180,7 +180,7 @@ fn an_offset_for_an_ended_transaction_is_refused() {
             .unwrap();
     };
     assert_eq!(commit(0, 3), Err(ErrorCode::INVALID_TXN_STATE), "nobody has asked the coordinator");
-    enrol(0);
+    verify(0);
     assert_eq!(commit(0, 3), Ok(vec![ErrorCode::NONE]));
     end(0, TransactionResult::Abort);
     assert_eq!(commit(0, 3), Err(ErrorCode::INVALID_PRODUCER_EPOCH));
@@ -190,7 +190,7 @@ fn an_offset_for_an_ended_transaction_is_refused() {
 
 #[test]
 fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::COORDINATOR_NOT_AVAILABLE));
@@ -201,7 +201,7 @@ fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
 
 #[test]
 fn check_writable_reports_a_full_disk() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     assert_eq!(fixture.shard.check_writable(), Ok(()));
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
@@ -210,7 +210,7 @@ fn check_writable_reports_a_full_disk() {
 
 #[test]
 fn a_request_that_waits_is_answered_by_a_later_step() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
     assert_eq!(response_error(&waiting), None);
     fixture.pass(Duration::from_secs(3));
@@ -219,7 +219,7 @@ fn a_request_that_waits_is_answered_by_a_later_step() {
 
 #[test]
 fn the_response_to_a_closed_connection_is_dropped() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let (gone, waiting) = (join(&fixture.shard, 1).unwrap(), join(&fixture.shard, 2).unwrap());
     drop(gone);
     fixture.pass(Duration::from_secs(3));
@@ -229,7 +229,7 @@ fn the_response_to_a_closed_connection_is_dropped() {
 
 #[test]
 fn requests_that_wait_fail_when_the_state_is_dropped_or_the_shard_unloaded() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
     assert!(commit_to_other(&fixture.shard).is_err());
@@ -251,7 +251,7 @@ fn commit_to_other(shard: &Arc<HostedShard>) -> Result<(), ErrorCode> {
 
 #[test]
 fn a_response_waits_until_the_records_that_it_depends_on_are_durable() {
-    let mut fixture = Fixture::durable();
+    let mut fixture = ShardFixture::durable();
     let outcome = commit(&fixture.shard, 5).unwrap();
     let commit = outcome.commit.expect("the commit is not durable");
     let fetched =
@@ -265,7 +265,7 @@ fn a_response_waits_until_the_records_that_it_depends_on_are_durable() {
 
 #[test]
 fn offsets_that_the_disk_failed_to_sync_are_never_returned() {
-    let fixture = Fixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
+    let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Sync, Failure::Io));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::NOT_COORDINATOR));
@@ -277,7 +277,7 @@ fn offsets_that_the_disk_failed_to_sync_are_never_returned() {
 
 #[test]
 fn offsets_that_were_loaded_are_returned_only_when_they_are_durable() {
-    let mut fixture = Fixture::durable();
+    let mut fixture = ShardFixture::durable();
     commit(&fixture.shard, 5).unwrap();
     let again = fixture.loaded_again();
     let fetched = again.run(Uuid::ZERO, |shard, step| shard.offset_fetch(step, "g", None, None, false)).unwrap();
@@ -290,7 +290,7 @@ fn offsets_that_were_loaded_are_returned_only_when_they_are_durable() {
 
 #[test]
 fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::Io));
     assert!(commit_to_other(&fixture.shard).is_err());
@@ -306,7 +306,7 @@ fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
 
 #[test]
 fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
@@ -321,7 +321,7 @@ fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
 
 #[test]
 fn a_shard_that_keeps_failing_is_loaded_less_and_less_often() {
-    let fixture = Fixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
+    let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Sync, Failure::Io));
     assert!(commit(&fixture.shard, 6).is_err());
@@ -336,7 +336,7 @@ fn a_shard_that_keeps_failing_is_loaded_less_and_less_often() {
 
 #[test]
 fn a_panic_fails_the_requests_that_wait_at_once() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
     fixture.shard.contain_panic(|shard| _ = shard.run(Uuid::ZERO, |_, _| panic!("in a step")));
     assert_eq!(response_error(&waiting), Some(Err(ErrorCode::NOT_COORDINATOR)));
@@ -346,7 +346,7 @@ fn a_panic_fails_the_requests_that_wait_at_once() {
 
 #[test]
 fn an_unloaded_shard_is_never_loaded_again() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let outcome = commit(&fixture.shard, 5).unwrap();
     assert!(outcome.commit.is_none());
     fixture.shard.unload();
@@ -356,7 +356,7 @@ fn an_unloaded_shard_is_never_loaded_again() {
 
 /// Returns coordinators without shards, and the topic `__consumer_offsets` with the partition of `fixture` and one that only other
 /// brokers have.
-fn coordinators(fixture: &Fixture) -> (GroupCoordinators, HostedTopic) {
+fn coordinators(fixture: &ShardFixture) -> (GroupCoordinators, HostedTopic) {
     let dependencies = Dependencies {
         published: Arc::clone(&fixture.context.published),
         pool: Weak::new(),
@@ -374,7 +374,7 @@ const GROUPS: [&str; 2] = ["b", "a"];
 
 #[test]
 fn stopped_coordinators_open_no_shards() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let (coordinators, topic) = coordinators(&fixture);
     coordinators.shards.host(Some(&topic));
     assert!(coordinators.has_coordinator(GROUPS[0]));
@@ -385,7 +385,7 @@ fn stopped_coordinators_open_no_shards() {
 
 #[test]
 fn a_node_coordinates_the_groups_whose_partition_it_leads() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let (coordinators, topic) = coordinators(&fixture);
     assert_eq!(coordinators.partition_of("a"), None, "the topic does not exist");
     coordinators.shards.host(Some(&topic));
@@ -409,7 +409,7 @@ fn a_node_coordinates_the_groups_whose_partition_it_leads() {
 /// by one, and metadata that arrives late may contain several.
 #[test]
 fn a_shard_is_loaded_again_unless_the_leader_has_stayed() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let (coordinators, topic) = coordinators(&fixture);
     let present = || {
         coordinators.shards.host(Some(&topic));
@@ -427,7 +427,7 @@ fn a_shard_is_loaded_again_unless_the_leader_has_stayed() {
 
 #[test]
 fn offsets_are_committed_when_all_replicas_in_sync_have_them() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     follow(&fixture.partition, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), 1));
     let is_committed = || commit_point(&fixture.shard).is_none();
     assert!(commit(&fixture.shard, 5).unwrap().commit.is_some());
@@ -446,7 +446,7 @@ fn commit_point(shard: &Arc<HostedShard>) -> Option<PendingCommit> {
 
 #[test]
 fn after_a_panic_in_a_step_the_shard_is_loaded_again() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
     let step = || fixture.shard.run(Uuid::ZERO, |_, _| panic!("in a step"));
     assert!(catch_unwind(AssertUnwindSafe(step)).is_err());
@@ -457,7 +457,7 @@ fn after_a_panic_in_a_step_the_shard_is_loaded_again() {
 
 #[test]
 fn offsets_of_topics_deleted_before_a_load_are_removed_after_it() {
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
     fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
@@ -472,7 +472,7 @@ fn the_records_of_a_step_are_one_batch_unless_that_would_be_too_large() {
     let record =
         |partition| coordinator::Record::OffsetCommit { group: "g".into(), topic: "t".into(), partition, value: None };
     let records: Vec<_> = (0..100).map(record).collect();
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let batches = || {
         let (end, reader) = (fixture.partition.reader().end(), fixture.partition.reader());
         let slice = reader.read(Offset(0), ReadOptions::up_to(end)).unwrap().unwrap();
@@ -494,7 +494,7 @@ fn the_records_of_a_step_are_one_batch_unless_that_would_be_too_large() {
 #[test]
 fn the_timers_thread_runs_the_timers_of_a_shard() {
     let metrics = Metrics::new(Clock::real());
-    let fixture = Fixture::new();
+    let fixture = ShardFixture::new();
     let pool = Arc::new(Pool::inline());
     let dependencies = Dependencies {
         published: Arc::clone(&fixture.context.published),

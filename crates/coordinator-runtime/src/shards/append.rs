@@ -1,5 +1,4 @@
-//! Appends the records that a request to a group coordinator wrote to the partition of `__consumer_offsets` that stores the
-//! group, as one batch if the topic's limit allows it.
+//! Appends the records of a step to the partition of its shard, as one batch if the topic's limit allows it.
 
 use std::sync::Arc;
 
@@ -12,13 +11,13 @@ use record::{Batch, BatchBuilder, Compression, Invalid, ProducedBatch, Rules, Ti
 use storage::{AppendError, AppendOutcome, Outcomes, SequenceError};
 use wire::ErrorCode;
 
-/// The reason why the records that a request to a group coordinator wrote are not in `__consumer_offsets`.
+/// The reason why the records of a step are not in the log of its shard.
 #[derive(Debug, thiserror::Error)]
 pub enum StepAppendError {
-    /// A record that a request to a group coordinator wrote is too large for a segment file.
+    /// A record is too large for a segment file.
     #[error("a record cannot be written: {0}")]
     Invalid(#[from] Invalid),
-    /// The partition of `__consumer_offsets` refused the records, or the disk failed to sync them.
+    /// The partition refused the records, or the disk failed to sync them.
     #[error(transparent)]
     Partition(#[from] PartitionAppendError),
     /// The producer of a transaction may not write the records.
@@ -41,8 +40,7 @@ impl StepAppendError {
     }
 }
 
-/// Appends `records`, of which there must be at least one, to a partition of `__consumer_offsets`. Returns the state that the
-/// partition must reach before the records count as committed. With a `transaction`, they count when that of the producer is committed.
+/// Appends `records`, of which there must be at least one, to the partition of a shard. Returns the state that the partition must reach before the records are committed. With a `transaction`, they take effect when that transaction is committed.
 pub fn append(
     partition: &Arc<Partition>,
     records: &[impl StoredRecord],
@@ -68,6 +66,7 @@ pub fn append(
     };
     let batches: Result<Vec<ProducedBatch<'_>>, Invalid> = batches.iter().map(|batch| checked(batch)).collect();
     let mut outcomes = Outcomes::new();
+    // One append for all batches, so that the leadership can't change between them.
     let appended = partition.append(&batches?, now, &mut outcomes)?;
     for outcome in outcomes {
         if let AppendOutcome::Rejected(error) = outcome {

@@ -1,40 +1,39 @@
-//! Reads the log of a shard, a partition of `__consumer_offsets`, from its start to its end.
+//! Reads the log of a shard from its start to its end.
 
 use partitions::partition::Partition;
 use record::{BatchError, Limits, Offset, ProducerId, Record, RecordError, TransactionMarker, TransactionResult};
 use storage::{ReadError, ReadOptions};
 
-/// The number of bytes to read at once from a log of `__consumer_offsets`. A larger batch is read whole.
+/// The number of bytes to read at once. A larger batch is read whole.
 const READ_BYTES: u32 = 1 << 20;
-/// The limits for decompressing batches of `__consumer_offsets`, which the broker itself wrote. They allow any compression ratio:
-/// a batch of zeros must not make the groups unreadable.
+/// The limits for decompressing batches that the broker itself wrote. They allow any compression ratio: a batch of zeros must not make a shard unreadable.
 const OWN_BATCHES: Limits =
     Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 1 << 30 };
 
-/// The reason why the groups in a partition of `__consumer_offsets` cannot be loaded.
+/// The reason why a shard cannot be loaded from its log.
 #[derive(Debug, thiserror::Error)]
-pub enum LoadError {
-    /// The log of `__consumer_offsets` refused the read, for example because of a damaged batch.
+pub enum ShardLoadError {
+    /// The log refused the read, for example because of a damaged batch.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// A segment file of `__consumer_offsets` could not be read.
+    /// A segment file could not be read.
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    /// The bytes at an offset of `__consumer_offsets` are no valid batch.
+    /// The bytes at an offset are no valid batch.
     #[error("offset {at}: {error}")]
     Batch {
-        /// The offset at which `__consumer_offsets` has no valid batch.
+        /// The offset at which the log has no valid batch.
         at: Offset,
         /// The reason why the batch is invalid.
         error: BatchError,
     },
-    /// The checksum of a batch in `__consumer_offsets` does not match its bytes: the batch is damaged.
+    /// The checksum of a batch does not match its bytes.
     #[error("offset {at}: the checksum does not match")]
     Checksum {
-        /// The offset of the damaged batch in `__consumer_offsets`.
+        /// The offset of the damaged batch.
         at: Offset,
     },
-    /// A record in a batch of `__consumer_offsets` cannot be decoded.
+    /// A record cannot be decoded.
     #[error("offset {at}: {error}")]
     Record {
         /// The offset of the batch that contains the record.
@@ -42,14 +41,13 @@ pub enum LoadError {
         /// The reason why the record cannot be decoded.
         error: RecordError,
     },
-    /// The partition of `__consumer_offsets` went out of service while its log was read, or the caller no longer wants its
-    /// groups.
+    /// The partition went out of service while its log was read, or the caller cancelled the load.
     #[error("the partition was taken away")]
     Retired,
 }
 
 /// A part of a shard's log.
-pub enum LogItem<'r> {
+pub enum ReplayedEntry<'r> {
     /// A record that has a key.
     Record {
         /// The key of the record.
@@ -68,22 +66,22 @@ pub enum LogItem<'r> {
     },
 }
 
-/// Reads the log of `partition`, a partition of `__consumer_offsets`, and calls `take` with each record that has a key and each
-/// transaction marker, in order, until `is_wanted` returns false. Blocks.
+/// Reads the log of `partition`, and calls `take` with each record that has a key and each transaction marker, in order, until `is_wanted` returns false. Blocks.
 ///
 /// # Errors
 /// Part of the log cannot be read. `take` got the records before it.
 pub fn read_all(
     partition: &Partition,
     is_wanted: impl Fn() -> bool,
-    mut take: impl FnMut(LogItem<'_>),
-) -> Result<(), LoadError> {
+    mut take: impl FnMut(ReplayedEntry<'_>),
+) -> Result<(), ShardLoadError> {
     let reader = partition.reader();
+    // Up to the log end, not the high watermark: a new leader keeps all of its records, and they will be committed.
     let (mut at, end) = (partition.log_start_offset(), reader.end());
     let (mut bytes, mut scratch) = (Vec::new(), Vec::new());
     while at < end.offset {
         if partition.is_retired() || !is_wanted() {
-            return Err(LoadError::Retired);
+            return Err(ShardLoadError::Retired);
         }
         let Some(slice) = reader.read(at, ReadOptions { max_bytes: READ_BYTES, ..ReadOptions::up_to(end) })? else {
             break;
@@ -95,37 +93,39 @@ pub fn read_all(
     Ok(())
 }
 
-/// Calls `take` for each record with a key in `bytes`, which hold whole batches of `__consumer_offsets` from the offset `at` on.
+/// Calls `take` for each record with a key in `bytes`, which hold whole batches from the offset `at` on.
 /// Returns the offset after the last batch. `scratch` is a buffer that the batches use one after the other.
 fn take_batches(
     bytes: &[u8],
     mut at: Offset,
     scratch: &mut Vec<u8>,
-    take: &mut impl FnMut(LogItem<'_>),
-) -> Result<Offset, LoadError> {
+    take: &mut impl FnMut(ReplayedEntry<'_>),
+) -> Result<Offset, ShardLoadError> {
     let from = at;
     for batch in record::batches(bytes) {
-        let batch = batch.map_err(|error| LoadError::Batch { at, error })?;
+        let batch = batch.map_err(|error| ShardLoadError::Batch { at, error })?;
         let header = batch.header();
         if !batch.crc_ok() {
-            return Err(LoadError::Checksum { at });
+            return Err(ShardLoadError::Checksum { at });
         }
+        // From the header, because compaction may have removed the last records of the batch.
         let next = Offset(header.base_offset.0.saturating_add(i64::from(header.last_offset_delta)).saturating_add(1));
         let producer = header.producer_id;
         if let Some(marker) = TransactionMarker::read(&batch) {
-            take(LogItem::End { producer, result: marker.result });
+            take(ReplayedEntry::End { producer, result: marker.result });
         } else if !header.attributes.is_control() {
             let producer = header.attributes.is_transactional().then_some(producer);
-            let failed = |error| LoadError::Record { at, error };
+            let failed = |error| ShardLoadError::Record { at, error };
             for record in batch.records(&OWN_BATCHES, scratch).map_err(failed)? {
                 let record = record.map_err(failed)?;
+                // A read returns whole batches, so the first one may have records below the log start offset.
                 if let (Some(key), true) = (record.key, record.offset >= from) {
-                    take(LogItem::Record { key, record: &record, producer });
+                    take(ReplayedEntry::Record { key, record: &record, producer });
                 }
             }
         }
         at = next;
     }
     // Without progress the same bytes would be read for ever.
-    if at > from { Ok(at) } else { Err(LoadError::Read(ReadError::Deleted)) }
+    if at > from { Ok(at) } else { Err(ShardLoadError::Read(ReadError::Deleted)) }
 }

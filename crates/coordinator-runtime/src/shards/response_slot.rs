@@ -1,5 +1,4 @@
-//! The slot for the response to a group request that has to wait, such as JoinGroup. A later change of the group stores the
-//! response there.
+//! The slot for the response to a request that waits for a later step, such as JoinGroup.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
@@ -9,33 +8,31 @@ use net::wake::Wake;
 use partitions::partition::AckPoint;
 use wire::ErrorCode;
 
-/// The records of `__consumer_offsets` that must be committed before a response that depends on them may be sent.
+/// The records of a shard that must be committed before a response that depends on them may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CommitPoint {
     /// The number of times that the shard had begun to load its log when it appended the records. If it has loaded its log again
     /// since, the records count as lost.
     pub load: u64,
-    /// The state that the partition of `__consumer_offsets` must reach: the records are on disk, if topics are flushed, and on all
-    /// replicas in sync.
+    /// The state that the shard's partition must reach.
     pub reached_at: AckPoint,
 }
 
-/// The response to a waiting group request, with the records that it depends on; `None` when they are committed already. An error
+/// The response to a waiting request, with the records that it depends on; `None` when they are committed already. An error
 /// if there will be no response.
 pub type SlotResult<A = Response> = Result<(A, Option<CommitPoint>), ErrorCode>;
 
-/// The slot that hands the response to one group request over to the connection that waits for it. The change of the group that
-/// produces the response fills the slot; the connection may be closed by then.
-pub struct ResponseSlot<A = Response>(Mutex<State<A>>);
+/// The slot that hands a response from the step that produces it to the connection that waits for it. The connection may be closed by then.
+pub struct ResponseSlot<A = Response>(Mutex<SlotState<A>>);
 
-struct State<A> {
+struct SlotState<A> {
     result: Option<SlotResult<A>>,
     wake: Option<Wake>,
 }
 
 impl<A> Default for ResponseSlot<A> {
     fn default() -> ResponseSlot<A> {
-        ResponseSlot(Mutex::new(State { result: None, wake: None }))
+        ResponseSlot(Mutex::new(SlotState { result: None, wake: None }))
     }
 }
 
@@ -45,6 +42,7 @@ impl<A> ResponseSlot<A> {
         let mut state = self.lock();
         state.result = Some(result);
         let wake = state.wake.take();
+        // The woken task locks the slot first.
         drop(state);
         wake.into_iter().for_each(Wake::wake);
     }
@@ -60,13 +58,14 @@ impl<A> ResponseSlot<A> {
         match state.result.take() {
             Some(result) => Poll::Ready(result),
             None => {
+                // Under the same lock as the check, so that `fill` can't come in between.
                 state.wake = Some(Wake::of(cx));
                 Poll::Pending
             }
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State<A>> {
+    fn lock(&self) -> MutexGuard<'_, SlotState<A>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

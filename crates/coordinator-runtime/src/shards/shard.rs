@@ -1,9 +1,6 @@
-//! One shard: a partition of `__consumer_offsets` with the consumer groups whose state it stores, or one of `__transaction_state` with
-//! its transactions.
+//! One shard: a partition of `__consumer_offsets` with its groups, or one of `__transaction_state` with its transactions.
 //!
-//! The state is ahead of the log only during one change of the groups (a step), while the shard is locked. When the records of a
-//! step cannot be appended, the state is dropped, every request that waits fails with NOT_COORDINATOR, and the shard is loaded
-//! from its log again.
+//! The state is ahead of the log only during a step, while the shard is locked. When the records of a step cannot be appended, the state is dropped, every request that waits fails with NOT_COORDINATOR, and the shard is loaded from its log again.
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -22,28 +19,24 @@ use storage::TransactionEnd;
 use wire::ErrorCode;
 
 use super::append::{self, StepAppendError};
-use super::commit::CommittingShard;
-use super::log_replay::{self, LoadError, LogItem};
+use super::log_replay::{self, ReplayedEntry, ShardLoadError};
+use super::pending_commit::ShardCommitStatus;
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::timers::Timers;
 
-/// The time after which a partition of `__consumer_offsets` loads its groups again when a load or a write has failed, or a
-/// request has caused a panic. Each further failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
+/// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
 const RELOAD_DELAY: Duration = Duration::from_secs(1);
-/// The longest time after which a partition of `__consumer_offsets` loads its groups again after a failure.
 const RELOAD_DELAY_MAX: Duration = Duration::from_secs(60);
 /// The interval at which a shard checks whether its log takes records again, after a full disk for example.
 const WRITABLE_CHECK: Duration = Duration::from_secs(1);
 
 /// The parts of the node that all shards of a topic share.
 pub struct ShardContext<S: PartitionState> {
-    /// The latest view of the cluster metadata. Each request to a group coordinator uses the view that is current when its work
-    /// begins.
+    /// The latest view of the cluster. Each step uses the view that is current when it begins.
     pub published: Arc<ArcSwap<View>>,
     /// The clock for the timestamps of records and for timers.
     pub clock: Clock,
-    /// The threads that load groups from `__consumer_offsets`. Weak, because the last shard may be dropped on one of them, and a
-    /// pool cannot wait for its own thread.
+    /// The threads that load shards. Weak, because the last shard may be dropped on one of them, and a pool cannot wait for its own thread.
     pub pool: Weak<Pool>,
     /// The timers of all shards, such as those for the sessions of group members.
     pub timers: Arc<Timers<HostedShard<S>>>,
@@ -72,23 +65,22 @@ pub(super) type SharedSlot<S> = Arc<ResponseSlot<<S as PartitionState>::Response
 /// The name and id of a deleted topic.
 pub type DeletedTopic = (Arc<str>, TopicId);
 
-/// A partition of `__consumer_offsets` that this node leads: the log, the groups that it stores, and the requests that wait for a
-/// change of a group.
+/// A partition of an internal topic that this node leads: the log, the state that it stores, and the requests that wait for a later step.
 pub struct HostedShard<S: PartitionState = Shard> {
     partition: Arc<Partition>,
     context: Arc<ShardContext<S>>,
-    /// The id under which the shard is registered with the thread that runs the timers of all shards.
+    /// The id of the shard among the owners of `context.timers`.
     timers_id: u64,
-    inner: Mutex<Inner<S>>,
+    inner: Mutex<LockedShard<S>>,
 }
 
-struct Inner<S: PartitionState> {
-    state: State<S>,
-    /// The number of times that the shard has begun to load its groups from the log. Only the result of the latest load counts.
+struct LockedShard<S: PartitionState> {
+    state: ShardState<S>,
+    /// The number of times that the shard has begun to load. Only the result of the latest load counts.
     load: u64,
     /// The earliest time at which a failed shard loads its log again, on the monotonic clock.
     reload_at: Duration,
-    /// The time for which the shard waits after its next failure until it loads its groups from the log again.
+    /// The time between the next failure and the load that follows it.
     reload_delay: Duration,
     next_ticket: u64,
     /// The time of the shard's earliest timer, on the monotonic clock; `None` when no timer is set.
@@ -98,12 +90,12 @@ struct Inner<S: PartitionState> {
     deleted: Vec<DeletedTopic>,
 }
 
-enum State<S: PartitionState> {
-    /// A thread is reading the groups from the shard's log. Requests fail with COORDINATOR_LOAD_IN_PROGRESS.
+enum ShardState<S: PartitionState> {
+    /// A thread is replaying the log. Requests fail with COORDINATOR_LOAD_IN_PROGRESS.
     Loading,
-    /// The groups are loaded, and the shard serves requests.
+    /// The state is loaded, and the shard serves requests.
     Active(Box<ActiveShard<S>>),
-    /// The groups in memory were dropped after an error. They are loaded again from the log when the shard's timer expires.
+    /// The state was dropped after an error. It is loaded again when the shard's timer expires.
     Failed,
     /// The shard is out of service for good: its topic was deleted, another broker leads its partition, or the node is stopping.
     Unloaded,
@@ -111,19 +103,19 @@ enum State<S: PartitionState> {
 
 struct ActiveShard<S: PartitionState> {
     shard: S,
-    /// The group requests that wait for their response, which a later change of the group produces. JoinGroup waits during a
-    /// rebalance, for example.
+    /// The requests whose response a later step produces. JoinGroup waits during a rebalance, for example.
     waiting: HashMap<Ticket, SharedSlot<S>>,
-    /// The state that the shard's partition must reach before a response that depends on the present state of its groups may be sent.
+    /// The state that the shard's partition must reach before a response that depends on the present state may be sent.
     committed_at: AckPoint,
 }
 
 impl<S: PartitionState> HostedShard<S> {
-    /// Creates the shard of `partition`, a partition of `__consumer_offsets`, and begins to load its groups.
+    /// Creates the shard of `partition`, and begins to load it.
     pub fn open(partition: Arc<Partition>, context: Arc<ShardContext<S>>) -> Arc<HostedShard<S>> {
         let shard = Arc::new_cyclic(|this: &Weak<HostedShard<S>>| {
-            let inner = Inner {
-                state: State::Failed,
+            let inner = LockedShard {
+                // The only state from which `begin_load` starts.
+                state: ShardState::Failed,
                 load: 0,
                 reload_at: Duration::ZERO,
                 reload_delay: RELOAD_DELAY,
@@ -137,7 +129,7 @@ impl<S: PartitionState> HostedShard<S> {
         shard
     }
 
-    /// Returns the partition of `__consumer_offsets` that holds the shard's log.
+    /// Returns the partition that holds the shard's log.
     pub fn partition(&self) -> &Arc<Partition> {
         &self.partition
     }
@@ -157,9 +149,7 @@ impl<S: PartitionState> HostedShard<S> {
         is_writable.then_some(()).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
     }
 
-    /// Changes the groups of the shard: runs `work` on them, and appends the records that `work` writes to the log. Returns the
-    /// value of `work`, and the records that must be committed before a client may see the value; `None` when they are committed
-    /// already.
+    /// Takes a step: runs `work` on the state, and appends the records that `work` writes. Returns the value of `work`, and the records that must be committed before a client may see the value; `None` when they are committed already.
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service or the log refused the records.
@@ -171,10 +161,10 @@ impl<S: PartitionState> HostedShard<S> {
         self.step_locked(&mut self.lock(), fresh_id, work)
     }
 
-    /// Changes the groups of the shard within the transaction of `producer`, like [`HostedShard::step`].
+    /// Takes a step within the transaction of `producer`, like [`HostedShard::step`].
     ///
     /// # Errors
-    /// The error code for the client, also when the transaction has ended since the log has enrolled the producer.
+    /// The error code for the client, also when the transaction has ended since it was verified.
     pub(super) fn step_in_transaction<T>(
         &self,
         producer: ProducerIdentity,
@@ -188,9 +178,7 @@ impl<S: PartitionState> HostedShard<S> {
         self.step_locked(&mut inner, Uuid::ZERO, work)
     }
 
-    /// Changes the groups of the shard for a request that may have to wait for its response, such as JoinGroup. This change or a
-    /// later one stores the response in the returned slot, and the ticket identifies the request. The errors are those of
-    /// [`HostedShard::step`].
+    /// Takes a step for a request that may have to wait for its response, such as JoinGroup. This step or a later one stores the response in the returned slot, and the ticket identifies the request. The errors are those of [`HostedShard::step`].
     pub(super) fn deferred_step(
         &self,
         fresh_id: Uuid,
@@ -200,12 +188,13 @@ impl<S: PartitionState> HostedShard<S> {
         let ticket = Ticket(inner.next_ticket);
         inner.next_ticket += 1;
         let slot = SharedSlot::<S>::default();
+        // Inserted before the step, which may produce the response at once.
         inner.active()?.waiting.insert(ticket, Arc::clone(&slot));
         self.step_locked(&mut inner, fresh_id, |shard, step| work(shard, step, ticket))?;
         Ok((ticket, slot))
     }
 
-    /// Calls `read` with the groups of the shard, without changing them. Returns the value of `read`, and the records that it
+    /// Calls `read` with the state of the shard. Returns the value of `read`, and the records that it
     /// depends on unless they are committed.
     ///
     /// # Errors
@@ -213,13 +202,14 @@ impl<S: PartitionState> HostedShard<S> {
     pub(super) fn read_state<T>(&self, read: impl FnOnce(&S) -> T) -> Result<(T, Option<CommitPoint>), ErrorCode> {
         let mut inner = self.lock();
         let value = read(&inner.active()?.shard);
+        // A read waits too: the state has changes that another leader could lose.
         let commit = self.uncommitted(&mut inner)?;
         Ok((value, commit))
     }
 
     fn step_locked<T>(
         &self,
-        inner: &mut Inner<S>,
+        inner: &mut LockedShard<S>,
         fresh_id: Uuid,
         work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
     ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
@@ -232,22 +222,28 @@ impl<S: PartitionState> HostedShard<S> {
         Ok((value, commit))
     }
 
-    /// Appends the records that a change of the groups wrote to the log, then hands the responses that it produced to the
-    /// requests that wait for them. Returns the records that must be committed before a client may learn of the change; `None` when
-    /// all are.
-    fn take_effects(&self, inner: &mut Inner<S>, step: StateStep<'_, S>) -> Result<Option<CommitPoint>, ErrorCode> {
+    /// Appends the records of a step, then hands its responses to the requests that wait for them. Returns the records that must be committed before a client may learn of the step; `None` when all are.
+    fn take_effects(
+        &self,
+        inner: &mut LockedShard<S>,
+        step: StateStep<'_, S>,
+    ) -> Result<Option<CommitPoint>, ErrorCode> {
         let (now, transaction) = (step.now, step.transaction());
         let (records, responses) = step.into_effects();
         if !records.is_empty() {
+            // Under the lock of the shard, so that the log has the steps in the order in which they changed the state.
             let appended = append::append(&self.partition, &records, self.context.codec, transaction, now.wall);
             if let Err(error) = appended.map(|committed_at| inner.appended(committed_at)) {
+                // The step has changed the state already and can't be undone. Only the log is right now.
                 return Err(self.drop_state(inner, &error));
             }
             self.context.observer.appended(self.partition.index(), &records);
         }
+        // Also without records of its own, a step has seen those of earlier steps.
         let commit = self.uncommitted(inner)?;
-        let State::Active(active) = &mut inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
+        let ShardState::Active(active) = &mut inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
         for (ticket, response) in responses {
+            // A request whose connection was closed has no slot any more.
             if let Some(slot) = active.waiting.remove(&ticket) {
                 slot.fill(Ok((response, commit)));
             }
@@ -256,14 +252,15 @@ impl<S: PartitionState> HostedShard<S> {
         Ok(commit)
     }
 
-    /// Returns the records that must be committed before a response that depends on the present state of the groups may be sent;
+    /// Returns the records that must be committed before a response that depends on the present state may be sent;
     /// `None` when all are committed.
-    fn uncommitted(&self, inner: &mut Inner<S>) -> Result<Option<CommitPoint>, ErrorCode> {
-        let State::Active(active) = &inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
+    fn uncommitted(&self, inner: &mut LockedShard<S>) -> Result<Option<CommitPoint>, ErrorCode> {
+        let ShardState::Active(active) = &inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
         let point = CommitPoint { load: inner.load, reached_at: active.committed_at };
         match self.partition.acknowledgement(&point.reached_at) {
             Some(Ok(())) => Ok(None),
             None => Ok(Some(point)),
+            // The state has changes whose records will never be committed.
             Some(Err(error)) => Err(self.drop_state(inner, &error.into())),
         }
     }
@@ -274,6 +271,7 @@ impl<S: PartitionState> HostedShard<S> {
     /// # Errors
     /// The error code for the coordinator of the transaction.
     pub fn end_transaction(&self, end: &TransactionEnd) -> Result<AckPoint, ErrorCode> {
+        // Held for the marker and its replay, so that no step comes between them and a load gets the same order.
         let mut inner = self.lock();
         let now = self.now().wall;
         let active = inner.active()?;
@@ -286,14 +284,14 @@ impl<S: PartitionState> HostedShard<S> {
     /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for the
     /// response.
     pub(super) fn withdraw(&self, ticket: Ticket) {
-        if let State::Active(active) = &mut self.lock().state {
+        if let ShardState::Active(active) = &mut self.lock().state {
             active.waiting.remove(&ticket);
         }
     }
 
-    /// Makes the groups of the shard use the settings of consumer groups that apply now.
+    /// Makes the shard use the settings that apply now.
     pub fn configure(&self) {
-        if let State::Active(active) = &mut self.lock().state {
+        if let ShardState::Active(active) = &mut self.lock().state {
             active.shard.configure(self.context.settings.load_full());
         }
     }
@@ -303,11 +301,12 @@ impl<S: PartitionState> HostedShard<S> {
     pub fn topics_deleted(&self, topics: &[DeletedTopic]) {
         let mut inner = self.lock();
         match inner.state {
-            State::Active(_) if self.check_writable().is_err() => {
+            // The removal writes records, and a failed append would drop the state of the whole shard.
+            ShardState::Active(_) if self.check_writable().is_err() => {
                 inner.deleted.extend_from_slice(topics);
                 self.check_writable_later(&mut inner);
             }
-            State::Active(_) => {
+            ShardState::Active(_) => {
                 let removed =
                     self.step_locked(&mut inner, Uuid::ZERO, |shard, step| shard.topics_deleted(step, topics));
                 // When the log refuses the records, the shard is loaded again, and removes the offsets then.
@@ -315,20 +314,19 @@ impl<S: PartitionState> HostedShard<S> {
                     inner.deleted.extend_from_slice(topics);
                 }
             }
-            State::Loading | State::Failed => inner.deleted.extend_from_slice(topics),
-            State::Unloaded => {}
+            ShardState::Loading | ShardState::Failed => inner.deleted.extend_from_slice(topics),
+            ShardState::Unloaded => {}
         }
     }
 
-    /// Runs `work` on the groups of the shard, or does nothing if the shard is not in service. `work` must write no records.
+    /// Runs `work` on the state of the shard, or does nothing if the shard is not in service. `work` must write no records.
     pub fn if_active(&self, work: impl FnOnce(&mut S)) {
-        if let State::Active(active) = &mut self.lock().state {
+        if let ShardState::Active(active) = &mut self.lock().state {
             work(&mut active.shard);
         }
     }
 
-    /// Runs `work` on the shard. When `work` panics, only this shard loses its state: the requests that wait for its groups fail
-    /// at once, and the calling thread goes on to other shards.
+    /// Runs `work` on the shard. When `work` panics, only this shard loses its state: its waiting requests fail at once, and the calling thread goes on to other shards.
     pub fn contain_panic(self: &Arc<Self>, work: impl FnOnce(&Arc<HostedShard<S>>)) {
         if catch_unwind(AssertUnwindSafe(|| work(self))).is_err() {
             // Locking a poisoned shard drops its state.
@@ -336,16 +334,17 @@ impl<S: PartitionState> HostedShard<S> {
         }
     }
 
-    /// Does the work that is due when the shard's timer expires: removes members and offsets whose time is over, or loads a
-    /// failed shard again.
+    /// Does the work that is due when the shard's timer expires: lets members, offsets and transactions expire, or loads a failed shard again.
     pub fn timer_expired(self: &Arc<Self>) {
         let mut inner = self.lock();
+        // Cleared first: `set_timer` sets no timer that is later than this one.
         inner.timer_at = None;
         match inner.state {
-            State::Active(_) if self.check_writable().is_err() => {
+            // Expiry writes records, and a failed append would drop the state.
+            ShardState::Active(_) if self.check_writable().is_err() => {
                 self.check_writable_later(&mut inner);
             }
-            State::Active(_) => {
+            ShardState::Active(_) => {
                 let deleted = std::mem::take(&mut inner.deleted);
                 let done = self.step_locked(&mut inner, Uuid::ZERO, |shard, step| {
                     if !deleted.is_empty() {
@@ -358,11 +357,12 @@ impl<S: PartitionState> HostedShard<S> {
                     inner.deleted = deleted;
                 }
             }
-            State::Failed => {
+            ShardState::Failed => {
+                // `begin_load` takes the lock, and checks the state again.
                 drop(inner);
                 self.begin_load();
             }
-            State::Loading | State::Unloaded => {}
+            ShardState::Loading | ShardState::Unloaded => {}
         }
     }
 
@@ -370,16 +370,17 @@ impl<S: PartitionState> HostedShard<S> {
     /// stopping. Every request that waits fails with NOT_COORDINATOR, and its client looks for the new coordinator.
     pub fn unload(&self) {
         let mut inner = self.lock();
-        inner.replace_state(State::Unloaded);
+        inner.replace_state(ShardState::Unloaded);
         self.context.timers.remove(self.timers_id);
     }
 
     fn begin_load(self: &Arc<Self>) {
         let mut inner = self.lock();
-        let State::Failed = inner.state else { return };
-        inner.state = State::Loading;
+        let ShardState::Failed = inner.state else { return };
+        inner.state = ShardState::Loading;
         inner.load += 1;
         let load = ShardLoad { shard: Arc::clone(self), number: inner.load };
+        // The load takes the lock itself, and may run on this thread.
         drop(inner);
         // An empty log is loaded on this thread, in no time. So the request that had the topic created finds its coordinator.
         let is_empty = self.partition.log_start_offset() >= self.partition.reader().end().offset;
@@ -392,18 +393,18 @@ impl<S: PartitionState> HostedShard<S> {
     /// Returns whether the load with this number is still under way, not cancelled or replaced by a later one.
     fn is_loading(&self, load: u64) -> bool {
         let inner = self.lock();
-        inner.load == load && matches!(inner.state, State::Loading)
+        inner.load == load && matches!(inner.state, ShardState::Loading)
     }
 
-    /// Reads the groups from the log of the shard, for the load with the number `load`. Stops with an error when that load was
-    /// cancelled. Blocks.
-    fn replay(&self, load: u64) -> Result<S, LoadError> {
+    /// Reads the state from the log, for the load with the number `load`. Stops with an error when that load was cancelled. Blocks.
+    fn replay(&self, load: u64) -> Result<S, ShardLoadError> {
         let mut shard = S::create(self.context.settings.load_full());
         let mut skipped = 0_u64;
         let is_wanted = || self.is_loading(load);
         log_replay::read_all(&self.partition, is_wanted, |read| match read {
-            LogItem::Record { key, record, producer } => match S::Record::decode(key, record.value) {
+            ReplayedEntry::Record { key, record, producer } => match S::Record::decode(key, record.value) {
                 Ok(Some(decoded)) => match producer {
+                    // The records of a transaction take effect only with its commit marker.
                     Some(producer) => shard.replay_pending(producer, &decoded),
                     None => shard.replay(&decoded),
                 },
@@ -421,20 +422,22 @@ impl<S: PartitionState> HostedShard<S> {
                     skipped += 1;
                 }
             },
-            LogItem::End { producer, result } => shard.replay_end(producer, result),
+            ReplayedEntry::End { producer, result } => shard.replay_end(producer, result),
         })?;
         Ok(shard)
     }
 
-    /// Puts the groups that a load has read in service, or schedules another load after an error.
-    fn finish_load(&self, load: u64, shard: Result<S, LoadError>) {
+    /// Puts the state that a load has read in service, or schedules another load after an error.
+    fn finish_load(&self, load: u64, shard: Result<S, ShardLoadError>) {
         let mut inner = self.lock();
-        if inner.load != load || !matches!(inner.state, State::Loading) {
+        // The shard was unlocked during the load, and may have been unloaded since.
+        if inner.load != load || !matches!(inner.state, ShardState::Loading) {
             return;
         }
         let mut shard = match shard {
             Ok(shard) => shard,
             Err(error) => {
+                // A load that fails because this node has lost the partition is no error for operators.
                 if self.partition.is_served() {
                     tracing::error!(
                         log = self.partition.reader().log_name(),
@@ -446,10 +449,11 @@ impl<S: PartitionState> HostedShard<S> {
                 return self.fail(&mut inner);
             }
         };
+        // `configure` skips a shard that is loading, so the settings may have changed.
         shard.configure(self.context.settings.load_full());
         // Records that were replayed may not be committed yet. Until they are, no client learns of them.
         let committed_at = self.partition.ack_point();
-        inner.state = State::Active(Box::new(ActiveShard { shard, waiting: HashMap::new(), committed_at }));
+        inner.state = ShardState::Active(Box::new(ActiveShard { shard, waiting: HashMap::new(), committed_at }));
         let deleted = std::mem::take(&mut inner.deleted);
         let begun = self.step_locked(&mut inner, Uuid::ZERO, |shard, step| {
             shard.loaded(step);
@@ -463,9 +467,8 @@ impl<S: PartitionState> HostedShard<S> {
         }
     }
 
-    /// Drops the groups in memory, because `error` kept their latest changes out of the log. Returns the error code for the
-    /// client whose request caused the error.
-    fn drop_state(&self, inner: &mut Inner<S>, error: &StepAppendError) -> ErrorCode {
+    /// Drops the state, because `error` kept its latest changes out of the log. Returns the error code for the client whose request caused the error.
+    fn drop_state(&self, inner: &mut LockedShard<S>, error: &StepAppendError) -> ErrorCode {
         if self.partition.is_served() {
             tracing::error!(
                 log = self.partition.reader().log_name(),
@@ -478,31 +481,31 @@ impl<S: PartitionState> HostedShard<S> {
         error.code()
     }
 
-    /// Drops the groups in memory and schedules the next load from the log.
-    fn fail(&self, inner: &mut Inner<S>) {
+    /// Drops the state and schedules the next load from the log.
+    fn fail(&self, inner: &mut LockedShard<S>) {
         inner.reload_at = self.context.clock.monotonic() + inner.reload_delay;
         inner.reload_delay = RELOAD_DELAY_MAX.min(inner.reload_delay * 2);
-        inner.replace_state(State::Failed);
+        inner.replace_state(ShardState::Failed);
         self.update_timer(inner);
     }
 
     /// Sets a timer for the next work that is due in the shard, unless an earlier timer is set.
-    fn update_timer(&self, inner: &mut Inner<S>) {
+    fn update_timer(&self, inner: &mut LockedShard<S>) {
         let due = match &inner.state {
-            State::Active(active) => active.shard.next_due(),
-            State::Failed => Some(inner.reload_at),
-            State::Loading | State::Unloaded => None,
+            ShardState::Active(active) => active.shard.next_due(),
+            ShardState::Failed => Some(inner.reload_at),
+            ShardState::Loading | ShardState::Unloaded => None,
         };
         due.into_iter().for_each(|due| self.set_timer(inner, due));
     }
 
-    /// Sets a timer for the next check whether the shard's log takes records again.
-    fn check_writable_later(&self, inner: &mut Inner<S>) {
+    fn check_writable_later(&self, inner: &mut LockedShard<S>) {
         let at = self.context.clock.monotonic() + WRITABLE_CHECK;
         self.set_timer(inner, at);
     }
 
-    fn set_timer(&self, inner: &mut Inner<S>, due: Duration) {
+    fn set_timer(&self, inner: &mut LockedShard<S>, due: Duration) {
+        // A later time needs no timer yet: the earlier one expires first, and then sets the next.
         if inner.timer_at.is_none_or(|at| due < at) {
             inner.timer_at = Some(due);
             self.context.timers.set(self.timers_id, due);
@@ -525,12 +528,12 @@ impl<S: PartitionState> HostedShard<S> {
         Now { wall: Timestamp(self.context.clock.now_ms()), monotonic: self.context.clock.monotonic() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner<S>> {
+    fn lock(&self) -> MutexGuard<'_, LockedShard<S>> {
         self.inner.lock().unwrap_or_else(|poisoned| {
             // A panic in a step may have left the state half changed. The log is in order.
             self.inner.clear_poison();
             let mut inner = poisoned.into_inner();
-            if let State::Active(_) = inner.state {
+            if let ShardState::Active(_) = inner.state {
                 tracing::error!(
                     log = self.partition.reader().log_name(),
                     "a request to a coordinator caused a panic; the broker loads the {} of this log again",
@@ -543,36 +546,36 @@ impl<S: PartitionState> HostedShard<S> {
     }
 }
 
-impl<S: PartitionState> Inner<S> {
-    /// Returns the groups in memory, with the requests that wait for them.
+impl<S: PartitionState> LockedShard<S> {
+    /// Returns the state, with the requests that wait for it.
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service.
     fn active(&mut self) -> Result<&mut ActiveShard<S>, ErrorCode> {
         match &mut self.state {
-            State::Active(active) => Ok(active),
-            State::Loading | State::Failed => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
-            State::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
+            ShardState::Active(active) => Ok(active),
+            ShardState::Loading | ShardState::Failed => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+            ShardState::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
         }
     }
 
     fn appended(&mut self, committed_at: AckPoint) {
         self.reload_delay = RELOAD_DELAY;
-        if let State::Active(active) = &mut self.state {
+        if let ShardState::Active(active) = &mut self.state {
             // Earlier records are committed by then, too.
             active.committed_at = committed_at;
         }
     }
 
     /// Replaces the state of the shard. The requests that waited for the old state fail with NOT_COORDINATOR.
-    fn replace_state(&mut self, next: State<S>) {
-        if let State::Active(active) = std::mem::replace(&mut self.state, next) {
+    fn replace_state(&mut self, next: ShardState<S>) {
+        if let ShardState::Active(active) = std::mem::replace(&mut self.state, next) {
             active.waiting.into_values().for_each(|slot| slot.fill(Err(ErrorCode::NOT_COORDINATOR)));
         }
     }
 }
 
-impl<S: PartitionState> CommittingShard for HostedShard<S> {
+impl<S: PartitionState> ShardCommitStatus for HostedShard<S> {
     fn partition(&self) -> &Arc<Partition> {
         &self.partition
     }
@@ -585,7 +588,8 @@ impl<S: PartitionState> CommittingShard for HostedShard<S> {
         let committed = self.partition.acknowledgement(&point.reached_at)?;
         Some(committed.map_err(|error| {
             let mut inner = self.lock();
-            match inner.load == point.load && matches!(inner.state, State::Active(_)) {
+            // A failure of records from an earlier load must not drop the state of the present one.
+            match inner.load == point.load && matches!(inner.state, ShardState::Active(_)) {
                 true => self.drop_state(&mut inner, &error.into()),
                 false => ErrorCode::NOT_COORDINATOR,
             }
@@ -593,7 +597,7 @@ impl<S: PartitionState> CommittingShard for HostedShard<S> {
     }
 }
 
-/// A load of a shard's groups that is under way. When it ends with a panic, the shard counts as failed and is loaded again later.
+/// A load of a shard that is under way. When it ends with a panic, the shard counts as failed and is loaded again later.
 struct ShardLoad<S: PartitionState> {
     shard: Arc<HostedShard<S>>,
     number: u64,
@@ -609,7 +613,8 @@ impl<S: PartitionState> ShardLoad<S> {
 impl<S: PartitionState> Drop for ShardLoad<S> {
     fn drop(&mut self) {
         let mut inner = self.shard.lock();
-        if inner.load == self.number && matches!(inner.state, State::Loading) {
+        // `finish_load` always leaves this state, so the load has not got there.
+        if inner.load == self.number && matches!(inner.state, ShardState::Loading) {
             tracing::error!(
                 log = self.shard.partition.reader().log_name(),
                 "loading the {} in a log caused a panic; the broker tries again",

@@ -14,11 +14,11 @@ use metrics::{Metrics, ThreadEndGuard};
 
 /// The timers of many owners of type `T`, such as the shards of `__consumer_offsets`. Each owner is registered under an id.
 pub struct Timers<T> {
-    state: Mutex<State<T>>,
+    state: Mutex<TimerQueue<T>>,
     changed: Condvar,
 }
 
-struct State<T> {
+struct TimerQueue<T> {
     /// The timers that are set: the times at which they expire, on the monotonic clock, with the ids of their owners.
     due: BTreeSet<(Duration, u64)>,
     owners: HashMap<u64, Weak<T>>,
@@ -28,7 +28,7 @@ struct State<T> {
 
 impl<T> Default for Timers<T> {
     fn default() -> Timers<T> {
-        let state = State { due: BTreeSet::new(), owners: HashMap::new(), next_id: 0, is_stopped: false };
+        let state = TimerQueue { due: BTreeSet::new(), owners: HashMap::new(), next_id: 0, is_stopped: false };
         Timers { state: Mutex::new(state), changed: Condvar::new() }
     }
 }
@@ -56,6 +56,7 @@ impl<T> Timers<T> {
         let is_first = state.due.first().is_none_or(|first| at < first.0);
         state.due.insert((at, id));
         drop(state);
+        // The thread sleeps until the first timer, so a later one need not wake it.
         if is_first {
             self.changed.notify_one();
         }
@@ -91,7 +92,7 @@ impl<T> Timers<T> {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State<T>> {
+    fn lock(&self) -> MutexGuard<'_, TimerQueue<T>> {
         // A panic under this lock leaves the collections in order.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -113,6 +114,7 @@ impl<T: Send + Sync + 'static> TimersThread<T> {
         let (waited_for, clock) = (Arc::clone(timers), metrics.clock.clone());
         let thread = thread::Builder::new().name("coordinators".to_owned()).spawn(move || {
             let _guard = guard;
+            // `next` has released the lock of the timers: an owner sets timers while it holds its own lock.
             while let Some(owner) = waited_for.next(&clock) {
                 owner.upgrade().inspect(expired);
             }

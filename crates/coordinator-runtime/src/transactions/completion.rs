@@ -23,20 +23,21 @@ const PAUSE: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Ends all decided transactions of the shards on this node, until the node stops.
-pub async fn finish_all(coordinators: Arc<TransactionCoordinators>, published: Arc<ArcSwap<View>>) {
+pub async fn complete_all(coordinators: Arc<TransactionCoordinators>, published: Arc<ArcSwap<View>>) {
     loop {
-        let partitions = coordinators.decided.next().await;
+        let partitions = coordinators.completion_queue.next().await;
         for shard in partitions.into_iter().filter_map(|partition| coordinators.shards.shard(partition)) {
             let mut endings = Vec::new();
             shard.if_active(|state| endings = state.take_decided());
             for ending in endings {
-                let finishing = TransactionCompletion {
+                let completion = TransactionCompletion {
                     coordinators: Arc::clone(&coordinators),
                     published: Arc::clone(&published),
                     shard: Arc::clone(&shard),
                     ending,
                 };
-                tokio::spawn(finishing.run());
+                // A task of its own, so that a partition without a leader delays no other transaction.
+                tokio::spawn(completion.run());
             }
         }
     }
@@ -58,6 +59,7 @@ impl TransactionCompletion {
             return;
         }
         let Ending { producer, result, has_own_epoch, .. } = self.ending;
+        // Partitions refuse a marker whose coordinator epoch is older than the last one, which fences a former coordinator.
         let coordinator_epoch = self.shard.partition().leader_epoch().0;
         let end = TransactionEnd {
             producer_id: producer.id,
@@ -69,6 +71,7 @@ impl TransactionCompletion {
         loop {
             let marked = self.mark_all(&end, &left).await;
             let noted = self.shard.run(Uuid::ZERO, |state, step| state.marked(step, &self.ending, &marked));
+            // The shard has lost its state. Whoever loads it next finds the decision in the log, and begins again.
             if noted.is_err() {
                 return;
             }
@@ -84,6 +87,7 @@ impl TransactionCompletion {
     /// Waits until the decision is safe. Nobody may see a marker of a decision that could get lost.
     async fn wait_for_decision(&self) -> Result<(), ErrorCode> {
         loop {
+            // A read waits for all uncommitted records of the shard, and so for that of the decision.
             match self.shard.read(|_| ())?.commit {
                 None => return Ok(()),
                 Some(commit) => match commit.wait().await {
@@ -97,6 +101,7 @@ impl TransactionCompletion {
 
     /// Writes a marker to each of `partitions`. Returns those that need none any longer.
     async fn mark_all(&self, end: &TransactionEnd, partitions: &TransactionPartitions) -> TransactionPartitions {
+        // Loaded for each round, because leaders change between the attempts.
         let view = self.published.load_full();
         let now = Timestamp(self.coordinators.shards.context().clock.now_ms());
         let mut done = TransactionPartitions::new();
@@ -115,9 +120,11 @@ impl TransactionCompletion {
                 Some(leader) => {
                     elsewhere.entry(leader).or_default().entry(Arc::clone(topic)).or_default().insert(index);
                 }
+                // Without a leader, the partition stays for the next round.
                 None => {}
             }
         }
+        // The requests leave before the local markers are awaited, so that all partitions replicate at the same time.
         let asked: Vec<_> =
             elsewhere.into_iter().map(|(leader, partitions)| self.ask(leader, *end, partitions)).collect();
         for (topic, index, marked) in here {
@@ -159,7 +166,7 @@ impl TransactionCompletion {
                 transaction_version: if end.has_own_epoch { 2 } else { 0 },
             };
             let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
-            let response = coordinators.marker_links.of(end.producer_id).call(leader, &request).await;
+            let response = coordinators.marker_connections.of(end.producer_id).call(leader, &request).await;
             response.and_then(|frame| Some(marked_in(&frame.read().ok()?))).unwrap_or_default()
         })
     }

@@ -8,15 +8,16 @@ use tokio::sync::Notify;
 
 /// The partitions of `__transaction_state` that have transactions to end. Each is listed once, however often it is added.
 #[derive(Default)]
-pub struct DecidedShards {
+pub struct CompletionQueue {
     partitions: Mutex<BTreeSet<PartitionIndex>>,
     added: Notify,
 }
 
-impl DecidedShards {
-    /// Adds a partition, and wakes [`DecidedShards::next`].
+impl CompletionQueue {
+    /// Adds a partition, and wakes [`CompletionQueue::next`].
     pub fn add(&self, partition: PartitionIndex) {
         self.partitions.lock().unwrap_or_else(PoisonError::into_inner).insert(partition);
+        // `notify_one` stores a permit, so a wake-up between the check in `next` and its wait is not lost.
         self.added.notify_one();
     }
 

@@ -31,6 +31,7 @@ pub fn mark(
 ) -> Result<WrittenMarker, ErrorCode> {
     let hosted = view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
     let partition = Arc::clone(hosted.partition(index).map_err(|error| error.code)?);
+    // Through the shard, which must replay the marker under the same lock with which it is appended.
     let point = if topic == OFFSETS_TOPIC {
         let shard = groups.shard(index).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         shard.end_transaction(end).map_err(as_leader)?

@@ -18,6 +18,8 @@ const FINAL_ERRORS: [ErrorCode; 4] = [
     ErrorCode::TRANSACTION_ABORTABLE,
 ];
 
+type ChangeResult<T> = Result<T, TransactionError>;
+
 impl TransactionCoordinators {
     /// Changes a transactional id that this node coordinates, and waits until the change is safe. `work` gets an unused producer id if it
     /// asks for one, which `fresh_id` returns. While the producer's previous transaction ends, the request waits for a moment.
@@ -28,12 +30,13 @@ impl TransactionCoordinators {
         &self,
         transactional_id: &str,
         fresh_id: impl AsyncFn() -> Result<ProducerId, ErrorCode>,
-        mut work: impl FnMut(&mut Transactions, &mut TransactionStep<'_>, Option<ProducerId>) -> Result<T, TransactionError>,
+        mut work: impl FnMut(&mut Transactions, &mut TransactionStep<'_>, Option<ProducerId>) -> ChangeResult<T>,
     ) -> Result<T, ErrorCode> {
         let deadline = Instant::now() + self.config.retry_max;
         let mut fresh = None;
         loop {
             let shard = self.shard_of(transactional_id)?;
+            // Checked first, because a failed append would drop the state of the whole shard.
             shard.check_writable()?;
             // Registered before the change, so that no end is missed.
             let mut ended = pin!(self.ended.notified());
@@ -41,6 +44,7 @@ impl TransactionCoordinators {
             let ran = shard.run(Uuid::ZERO, |state, step| work(state, step, fresh))?;
             match ran.value {
                 Ok(value) => return StepOutcome { value, commit: ran.commit }.committed().await,
+                // A new id may need a request to the controller, so the step is repeated instead of waiting under the lock.
                 Err(TransactionError::NeedsProducerId) => fresh = Some(fresh_id().await?),
                 Err(TransactionError::Refused(ErrorCode::CONCURRENT_TRANSACTIONS)) => {
                     let is_over = timeout_at(deadline, ended).await.is_err();
@@ -49,6 +53,7 @@ impl TransactionCoordinators {
                     }
                 }
                 Err(TransactionError::Refused(code)) => {
+                    // The refusal rests on this node's state, which is outdated if another node coordinates by now.
                     self.confirm(transactional_id, [code]).await?;
                     return Err(code);
                 }
@@ -56,19 +61,19 @@ impl TransactionCoordinators {
         }
     }
 
-    /// Waits until it is certain that this node still coordinates a transactional id, if one of `refusals` would make its producer give up.
+    /// Waits until it is certain that this node still coordinates a transactional id, if one of `errors` would make its producer give up.
     ///
     /// Another node may have taken over without this one knowing it. The leaders of partitions then add to the transaction there, and the
     /// state here is outdated. So this node writes a record, which the other replicas accept only from the present coordinator.
     ///
     /// # Errors
-    /// The error code that replaces the refusals. The producer then looks for its coordinator again.
+    /// The error code that replaces `errors`. The producer then looks for its coordinator again.
     pub async fn confirm(
         &self,
         transactional_id: &str,
-        refusals: impl IntoIterator<Item = ErrorCode>,
+        errors: impl IntoIterator<Item = ErrorCode>,
     ) -> Result<(), ErrorCode> {
-        if !refusals.into_iter().any(|code| FINAL_ERRORS.contains(&code)) {
+        if !errors.into_iter().any(|code| FINAL_ERRORS.contains(&code)) {
             return Ok(());
         }
         let shard = self.shard_of(transactional_id)?;

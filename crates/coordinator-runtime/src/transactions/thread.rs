@@ -15,8 +15,8 @@ use record::{BrokerId, Compression, PartitionIndex};
 use tokio::runtime::Builder;
 use tokio::sync::{Notify, oneshot};
 
-use super::completion::finish_all;
-use super::completion_queue::DecidedShards;
+use super::completion::complete_all;
+use super::completion_queue::CompletionQueue;
 use super::{TransactionCoordinators, TransactionShard};
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
@@ -35,14 +35,14 @@ pub struct Dependencies {
     pub broker: BrokerId,
     /// The coordinators of groups.
     pub groups: Arc<GroupCoordinators>,
-    /// The way to other brokers.
+    /// The settings of connections to other brokers.
     pub route: BrokerRoute,
 }
 
 /// Tells the thread `transactions` of decided transactions.
-struct DecisionObserver(Arc<DecidedShards>);
+struct TransactionObserver(Arc<CompletionQueue>);
 
-impl ShardObserver<Transactions> for DecisionObserver {
+impl ShardObserver<Transactions> for TransactionObserver {
     fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
         let is_ending = |record: &TransactionRecord| record.value.as_ref().is_some_and(|value| value.state.is_ending());
         if records.iter().any(is_ending) {
@@ -51,6 +51,7 @@ impl ShardObserver<Transactions> for DecisionObserver {
     }
 
     fn loaded(&self, partition: PartitionIndex) {
+        // The previous coordinator may have decided transactions without writing all of their markers.
         self.0.add(partition);
     }
 }
@@ -71,13 +72,13 @@ impl TransactionsThread {
     pub fn start(dependencies: Dependencies) -> io::Result<(Arc<TransactionCoordinators>, TransactionsThread)> {
         let Dependencies { published, pool, metrics, config, broker, groups, route } = dependencies;
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let decided = Arc::<DecidedShards>::default();
+        let completion_queue = Arc::<CompletionQueue>::default();
         let context = ShardContext {
             clock: metrics.clock.clone(),
             published: Arc::clone(&published),
             pool,
             timers: Arc::default(),
-            observer: Box::new(DecisionObserver(Arc::clone(&decided))),
+            observer: Box::new(TransactionObserver(Arc::clone(&completion_queue))),
             settings: ArcSwap::from_pointee(config.settings.clone()),
             codec: Compression::None,
             commit_timeout: groups.config().commit_timeout,
@@ -89,21 +90,21 @@ impl TransactionsThread {
         let coordinators = Arc::new(TransactionCoordinators {
             shards: HostedShards::new(context),
             groups,
-            enrolment_links: ProducerConnections::new(runtime.handle(), &route),
-            marker_links: ProducerConnections::new(runtime.handle(), &route),
+            verification_connections: ProducerConnections::new(runtime.handle(), &route),
+            marker_connections: ProducerConnections::new(runtime.handle(), &route),
             published: Arc::clone(&published),
             config,
             broker,
-            decided,
+            completion_queue,
             ended: Notify::new(),
         });
         let (stop, stopped) = oneshot::channel();
-        let finishing = finish_all(Arc::clone(&coordinators), published);
+        let completion = complete_all(Arc::clone(&coordinators), published);
         let thread = thread::Builder::new().name("transactions".to_owned()).spawn(move || {
             runtime.block_on(async {
                 tokio::select! {
                     _ = stopped => {}
-                    () = finishing => {}
+                    () = completion => {}
                 }
             });
         })?;

@@ -1,7 +1,6 @@
 //! Asks the coordinator of a producer before the first batch of a transaction enters a partition (KIP-890).
 //!
-//! Producers of version 2 never announce their partitions: this question adds them to the transaction. Those of version 1 have announced
-//! them, and the question only verifies that. Without the answer, a late batch could open a transaction that nobody ends.
+//! With transaction version 2, producers never announce their partitions: the request adds them to the transaction. With version 1 they have announced them, and the request only verifies that. Without it, a late batch could open a transaction that nobody ends.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -37,7 +36,7 @@ pub struct PartitionToVerify {
     pub topic: Arc<str>,
     /// The partition, which this node leads.
     pub partition: Arc<Partition>,
-    /// The enrolment that the partition has begun.
+    /// The guard of the verification that the partition has begun.
     pub enrolment: Enrolment,
 }
 
@@ -46,26 +45,29 @@ pub type VerificationResults = Vec<Result<(), ErrorCode>>;
 
 impl TransactionCoordinators {
     /// Asks the coordinator of a producer if that is this node and can agree at once; otherwise returns `None`.
-    pub fn enrol_at_once(&self, enrolling: &Verification) -> Option<VerificationResults> {
-        let answers = self.ask_here(enrolling).ok().filter(|ran| ran.commit.is_none())?.value;
+    pub fn enrol_at_once(&self, verification: &Verification) -> Option<VerificationResults> {
+        let answers = self.ask_local(verification).ok().filter(|ran| ran.commit.is_none())?.value;
+        // A refusal needs `confirm`, or a wait for the previous transaction, and both take time.
         if answers.iter().any(Result::is_err) {
             return None;
         }
-        enrolling.apply(&answers);
+        verification.apply(&answers);
         Some(answers)
     }
 
     /// Asks the coordinator of a producer. While the producer's previous transaction ends, waits for a moment.
-    pub async fn enrol(&self, enrolling: &Verification) -> VerificationResults {
+    pub async fn enrol(&self, verification: &Verification) -> VerificationResults {
         let deadline = Instant::now() + self.config.retry_max;
         loop {
+            // Registered before the request, so that no end is missed.
             let mut ended = pin!(self.ended.notified());
             ended.as_mut().enable();
-            let answers = self.ask(enrolling).await.unwrap_or_else(|code| enrolling.all(Err(code)));
-            if !enrolling.is_early(&answers) || Instant::now() >= deadline {
-                enrolling.apply(&answers);
+            let answers = self.ask(verification).await.unwrap_or_else(|code| verification.all(Err(code)));
+            if !verification.is_early(&answers) || Instant::now() >= deadline {
+                verification.apply(&answers);
                 return answers;
             }
+            // Only a coordinator on this node signals `ended`. One on another broker is asked again after the back-off.
             tokio::select! {
                 () = ended => {}
                 () = sleep(self.config.retry_backoff) => {}
@@ -73,15 +75,15 @@ impl TransactionCoordinators {
         }
     }
 
-    async fn ask(&self, enrolling: &Verification) -> Result<VerificationResults, ErrorCode> {
-        match self.coordinator_of(&enrolling.transactional_id) {
+    async fn ask(&self, verification: &Verification) -> Result<VerificationResults, ErrorCode> {
+        match self.coordinator_of(&verification.transactional_id) {
             Some(broker) if broker == self.broker => {
-                let answers = self.ask_here(enrolling)?.committed().await?;
-                let refusals: Vec<ErrorCode> = answers.iter().filter_map(|answer| answer.err()).collect();
-                self.confirm(&enrolling.transactional_id, refusals).await?;
+                let answers = self.ask_local(verification)?.committed().await?;
+                let errors: Vec<ErrorCode> = answers.iter().filter_map(|answer| answer.err()).collect();
+                self.confirm(&verification.transactional_id, errors).await?;
                 Ok(answers)
             }
-            Some(broker) => self.ask_there(broker, enrolling).await.ok_or(ErrorCode::NETWORK_EXCEPTION),
+            Some(broker) => self.ask_remote(broker, verification).await.ok_or(ErrorCode::NETWORK_EXCEPTION),
             None => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
         }
     }
@@ -92,39 +94,39 @@ impl TransactionCoordinators {
         self.published.load().image().topic(TRANSACTIONS_TOPIC)?.partition(index)?.leader
     }
 
-    fn ask_here(&self, enrolling: &Verification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
-        let Verification { transactional_id, producer, adds, .. } = enrolling;
+    fn ask_local(&self, verification: &Verification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
+        let Verification { transactional_id, producer, adds, .. } = verification;
         let shard = self.shard_of(transactional_id)?;
         if !adds {
             return shard.read(|state| match state.verify(transactional_id, *producer) {
-                Ok(transaction) => enrolling.verified_by(transaction),
-                Err(code) => enrolling.all(Err(code)),
+                Ok(transaction) => verification.verified_by(transaction),
+                Err(code) => verification.all(Err(code)),
             });
         }
         shard.check_writable()?;
         let sender = TransactionSender { transactional_id, producer: *producer, has_own_epochs: true };
-        let ran = shard.run(Uuid::ZERO, |state, step| state.add_partitions(step, &sender, &enrolling.by_topic()))?;
-        Ok(StepOutcome { value: enrolling.all(ran.value), commit: ran.commit })
+        let ran = shard.run(Uuid::ZERO, |state, step| state.add_partitions(step, &sender, &verification.by_topic()))?;
+        Ok(StepOutcome { value: verification.all(ran.value), commit: ran.commit })
     }
 
-    async fn ask_there(&self, broker: BrokerId, enrolling: &Verification) -> Option<VerificationResults> {
-        let partitions = enrolling.by_topic();
+    async fn ask_remote(&self, broker: BrokerId, verification: &Verification) -> Option<VerificationResults> {
+        let partitions = verification.by_topic();
         let topics = partitions.iter().map(|(topic, partitions)| AddPartitionsToTxnTopic {
             name: topic,
             partitions: partitions.iter().copied().collect(),
         });
         let transaction = AddPartitionsToTxnTransaction {
-            transactional_id: &enrolling.transactional_id,
-            producer_id: enrolling.producer.id.0,
-            producer_epoch: enrolling.producer.epoch.0,
-            verify_only: !enrolling.adds,
+            transactional_id: &verification.transactional_id,
+            producer_id: verification.producer.id.0,
+            producer_epoch: verification.producer.epoch.0,
+            verify_only: !verification.adds,
             topics: topics.collect(),
         };
         let request = AddPartitionsToTxnRequest { transactions: vec![transaction].into(), ..Default::default() };
-        let frame = self.enrolment_links.of(enrolling.producer.id).call(broker, &request).await?;
+        let frame = self.verification_connections.of(verification.producer.id).call(broker, &request).await?;
         let response: AddPartitionsToTxnResponse<'_> = frame.read().ok()?;
         if !response.error_code.is_none() {
-            return Some(enrolling.all(Err(response.error_code)));
+            return Some(verification.all(Err(response.error_code)));
         }
         let answer = |one: &PartitionToVerify| {
             let topics =
@@ -139,7 +141,7 @@ impl TransactionCoordinators {
                 None => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             }
         };
-        Some(enrolling.partitions.iter().map(answer).collect())
+        Some(verification.partitions.iter().map(answer).collect())
     }
 }
 
@@ -169,6 +171,7 @@ impl Verification {
     fn apply(&self, answers: &VerificationResults) {
         for (PartitionToVerify { partition, enrolment, .. }, answer) in self.partitions.iter().zip(answers) {
             if answer.is_ok() {
+                // The log ignores the guard if the transaction has ended since the verification began.
                 partition.enrol(self.producer.id, *enrolment);
             }
         }

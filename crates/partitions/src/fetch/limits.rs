@@ -23,6 +23,7 @@ impl FetchLimits {
     /// Returns the limits that `request` sets. The response has at most `fetch_max_bytes` (`fetch.max.bytes` of the broker).
     pub fn new(request: &FetchRequest<'_>, fetch_max_bytes: u32) -> FetchLimits {
         let max_bytes = request.max_bytes.unsigned_abs().min(fetch_max_bytes);
+        // A fetch that waited for more than it may return would always wait until its deadline.
         let min_bytes = u32::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
         FetchLimits { min_bytes, max_bytes, read_committed: request.isolation_level == READ_COMMITTED }
     }

@@ -10,8 +10,8 @@ use wire::messages::fetch as messages;
 use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, PartitionData};
 use wire::{ErrorCode, Records};
 
-use super::client::{FetchClient, FollowerBroker};
 use super::limits::FetchLimits;
+use super::requester::{FetchClient, FollowerBroker};
 use crate::error_codes::{append_failure, read_failure};
 use crate::partition::{Partition, ReadEnd};
 use crate::view::View;
@@ -177,6 +177,7 @@ impl FetchedTopic {
             TopicKey::Name(name) => view.topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?,
             TopicKey::Id(id) => view.topic_by_id(*id).ok_or_else(|| self.missing_id(view, request.index))?,
         };
+        // A session may have named the id before this broker knew the topic.
         if self.name.is_none() {
             self.name = Some(Arc::clone(&topic.name));
         }
@@ -206,6 +207,7 @@ impl PartitionRequest {
             end: if is_follower { ReadEnd::LogEnd } else { ReadEnd::HighWatermark },
             needs_leader: is_follower || version < READS_FROM_FOLLOWERS_FROM,
             log_start_offset: Offset(partition.log_start_offset),
+            // `i64::MAX` is the field's default: the follower doesn't wait for a higher high watermark (KIP-1166).
             known_high_watermark: Some(Offset(partition.high_watermark))
                 .filter(|known| is_follower && known.0 != i64::MAX),
         }
@@ -303,6 +305,7 @@ impl PartitionRequest {
         let end = partition.end_of_epoch(epoch).map_err(|error| append_failure(&error).code)?;
         let is_in_log = self.fetch_offset >= partition.log_start_offset();
         let (known, end) = end.filter(|_| is_in_log).ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
+        // The client has records of an epoch that this log lacks, or more records of a shared epoch than this log.
         let diverges = known < epoch || end < self.fetch_offset;
         Ok(diverges.then_some(EpochEndOffset { epoch: known.0, end_offset: end.0 }))
     }
@@ -342,6 +345,7 @@ impl PartitionRead {
             _ => None,
         };
         let reads_committed = matches!(options.sender, FetchClient::Consumer { read_committed: true, .. });
+        // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadEnd::LastStable } else { request.end });
         let AttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
         let (reader, from) = (partition.reader(), request.fetch_offset);
@@ -349,12 +353,14 @@ impl PartitionRead {
         let read = match (&divergence, preferred_read_replica) {
             (None, None) if reads_committed => reader.read_committed(from, limits).map(Option::unzip),
             (None, None) => reader.read(from, limits).map(|records| (records, None)),
+            // A client that must truncate its log, or read from another replica, gets no records.
             _ => Ok((None, None)),
         };
         let (records, aborted) = match read {
             Ok((records, aborted)) => (records, aborted.unwrap_or_default()),
             Err(error) => return PartitionRead::unread(&error),
         };
+        // The offset of a diverging log counts other records than ours, so it acknowledges nothing.
         if let FetchClient::Follower(follower) = options.sender
             && options.is_first
             && divergence.is_none()
@@ -365,6 +371,7 @@ impl PartitionRead {
                 Err(FollowerProgressError::Read(error)) => return PartitionRead::unread(&error),
             }
         }
+        // Decided after the progress was noted: the fetch of a throttled follower still counts.
         let is_throttled = matches!(options.sender, FetchClient::Follower(follower) if follower.must_pause(partition));
         let high_watermark = match request.end {
             ReadEnd::HighWatermark if !reads_committed => end.offset,
@@ -476,11 +483,11 @@ impl PartitionRead {
             ErrorCode::NONE => read_committed,
             code => matches!(code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID),
         };
-        // No records leave no hole in the response, so that the holes and the file ranges stay in step.
         let aborted = self.aborted.iter().map(|aborted| messages::AbortedTransaction {
             producer_id: aborted.producer_id.0,
             first_offset: aborted.first_offset.0,
         });
+        // No records leave no hole in the response, so that the holes and the file ranges stay in step.
         let records = self.records.as_ref().map_or(Records::Bytes(&[]), |slice| Records::Hole(slice.len as usize));
         PartitionData {
             partition_index: index.0,

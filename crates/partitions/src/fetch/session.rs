@@ -20,7 +20,7 @@ pub const FINAL_EPOCH: i32 = -1;
 
 /// One fetch session (KIP-227): the partitions that a client fetches again and again, and the epoch of its next request.
 pub struct FetchSession {
-    /// The id of the fetch session; never 0.
+    /// Never 0, which stands for no session.
     id: i32,
     /// `true` when the request that opened the session names topics by id, so that all later ones must, too.
     uses_topic_ids: bool,
@@ -97,6 +97,7 @@ impl FetchSession {
         update: impl FnOnce(&mut SessionPartitions),
     ) -> Result<Option<UpdatedSession>, ErrorCode> {
         let mut state = self.lock();
+        // Checked before any change, so that a rejected request leaves the session as it was.
         check(state.next_epoch, self.uses_topic_ids, epoch, version)?;
         let partitions = state.partitions.as_mut().ok_or(ErrorCode::INVALID_FETCH_SESSION_EPOCH)?;
         update(partitions);

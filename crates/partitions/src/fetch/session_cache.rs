@@ -50,7 +50,7 @@ struct SessionTable<S> {
     bytes_max: usize,
     session_bytes_max: usize,
     bytes: usize,
-    entries: HashMap<i32, Entry<S>>,
+    entries: HashMap<i32, CachedSession<S>>,
     /// The time of the latest use, in milliseconds since 1970, and the id of every fetch session. The session that is unused for
     /// longest comes first.
     by_use: BTreeSet<(i64, i32)>,
@@ -59,7 +59,7 @@ struct SessionTable<S> {
     by_size: BTreeSet<(usize, i32)>,
 }
 
-struct Entry<S> {
+struct CachedSession<S> {
     session: S,
     created_ms: i64,
     used_ms: i64,
@@ -68,7 +68,7 @@ struct Entry<S> {
 
 /// The room that a new or growing fetch session needs in the table of sessions.
 #[derive(Clone, Copy)]
-struct NeededRoom {
+struct RequiredCapacity {
     /// The number of additional sessions: 1 for a new session, 0 for one that grows.
     slots: usize,
     /// The number of the session's partitions, and the memory that it needs in addition.
@@ -77,9 +77,9 @@ struct NeededRoom {
     growing: Option<i32>,
 }
 
-impl NeededRoom {
-    fn by_new(size: SessionSize) -> NeededRoom {
-        NeededRoom { slots: 1, size, growing: None }
+impl RequiredCapacity {
+    fn by_new(size: SessionSize) -> RequiredCapacity {
+        RequiredCapacity { slots: 1, size, growing: None }
     }
 }
 
@@ -102,15 +102,16 @@ impl FetchSessions {
     ) -> i32 {
         // Checked first, because building the partitions costs more than the check.
         let largest = SessionPartitions::size_of_new(partitions.clone());
-        if self.lock().of(owner).victims(now_ms, NeededRoom::by_new(largest)).is_none() {
+        if self.lock().of(owner).victims(now_ms, RequiredCapacity::by_new(largest)).is_none() {
             return 0;
         }
+        // Built without the lock, so the room is checked again below.
         let partitions = SessionPartitions::new(partitions);
         let size = partitions.size();
         let mut tables = self.lock();
         // A follower that restarts leaves its session behind, and that table is too large to wait until it is full.
         let _abandoned = tables.followers.remove_unused(now_ms);
-        let evicted = tables.of(owner).make_room(now_ms, NeededRoom::by_new(size));
+        let evicted = tables.of(owner).make_room(now_ms, RequiredCapacity::by_new(size));
         let mut id = 0;
         if let Some(evicted) = &evicted {
             tracing::debug!(evicted = evicted.len(), "opened a fetch session");
@@ -130,6 +131,7 @@ impl FetchSessions {
     /// Removes the fetch session with this id, if there is one.
     pub fn close(&self, id: i32) {
         if id != 0 {
+            // Bound to a name, so that the session is dropped after the lock: it withdraws from its partitions.
             let closed = self.lock().with(id).remove(id);
             drop(closed);
         }
@@ -142,6 +144,7 @@ impl FetchSessions {
         let table = tables.with(id);
         let evicted = table.touch(id, now_ms, size);
         let exists = table.entries.contains_key(&id);
+        // Evicted sessions are dropped without the lock, because they withdraw from their partitions.
         drop(tables);
         drop(evicted);
         exists
@@ -175,6 +178,7 @@ impl<S> SessionTables<S> {
     fn new_id(&mut self, rng: &Rng) -> i32 {
         loop {
             let id = i32::try_from(rng.below(i32::MAX as u64)).unwrap_or(0);
+            // 0 stands for no session in Fetch.
             if id != 0 && !self.with(id).entries.contains_key(&id) {
                 return id;
             }
@@ -189,15 +193,15 @@ impl<S> SessionTable<S> {
     }
 
     /// Evicts fetch sessions until `needed` fits, and returns them. Returns `None` and evicts none when that is impossible.
-    fn make_room(&mut self, now_ms: i64, needed: NeededRoom) -> Option<Vec<S>> {
+    fn make_room(&mut self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<S>> {
         let victims = self.victims(now_ms, needed)?;
         Some(victims.into_iter().filter_map(|id| self.remove(id)).collect())
     }
 
     /// Returns the ids of the fetch sessions to evict so that `needed` fits: first unused ones, the longest unused first, then
     /// old sessions with fewer partitions, the smallest first. Returns `None` when that is impossible.
-    fn victims(&self, now_ms: i64, needed: NeededRoom) -> Option<Vec<i32>> {
-        let NeededRoom { slots, size, growing } = needed;
+    fn victims(&self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<i32>> {
+        let RequiredCapacity { slots, size, growing } = needed;
         if size.bytes > self.session_bytes_max {
             return None;
         }
@@ -209,6 +213,7 @@ impl<S> SessionTable<S> {
         let (mut count, mut bytes) = (self.entries.len() + slots, self.bytes + size.bytes);
         let mut victims = Vec::new();
         while count > self.slots || bytes > self.bytes_max {
+            // Nothing is evicted yet, so a session that can't get room costs no other one its place.
             let victim = candidates.next()?;
             victims.push(victim);
             count -= 1;
@@ -227,7 +232,7 @@ impl<S> SessionTable<S> {
     fn insert(&mut self, id: i32, session: S, now_ms: i64, size: SessionSize) {
         self.bytes += size.bytes;
         self.by_use.insert((now_ms, id));
-        self.entries.insert(id, Entry { session, created_ms: now_ms, used_ms: now_ms, size });
+        self.entries.insert(id, CachedSession { session, created_ms: now_ms, used_ms: now_ms, size });
     }
 
     /// Records a use of a fetch session and its new size. Returns the sessions that were evicted for it, or the session itself
@@ -240,6 +245,7 @@ impl<S> SessionTable<S> {
         self.by_use.remove(&(used_ms, id));
         self.by_use.insert((now_ms, id));
         self.by_size.remove(&(before.partitions, id));
+        // As in Kafka, a young session is not evicted for a larger one, or new sessions would keep evicting each other.
         if is_old {
             self.by_size.insert((size.partitions, id));
         }
@@ -251,7 +257,7 @@ impl<S> SessionTable<S> {
             return self.remove(id).into_iter().collect();
         }
         // `self.bytes` contains the new size already.
-        let needed = NeededRoom { slots: 0, size: SessionSize { bytes: 0, ..size }, growing: Some(id) };
+        let needed = RequiredCapacity { slots: 0, size: SessionSize { bytes: 0, ..size }, growing: Some(id) };
         self.make_room(now_ms, needed).unwrap_or_else(|| self.remove(id).into_iter().collect())
     }
 

@@ -2,7 +2,7 @@
 //! may have changed.
 //!
 //! A partition is *queued* when the next read attempt has to read it. Otherwise the client knows everything about it, and the
-//! partition adds itself to the [`SessionChanges`] at its next change. Invariant: for every partition that is not queued,
+//! partition adds itself to the [`FetchSessionChanges`] at its next change. Invariant: for every partition that is not queued,
 //! either its registration with the partition's waiters is active, or its number is among the changes.
 //!
 //! Read attempts take the partitions in the order of the queue. A partition that returned records moves to the end, so that one
@@ -19,10 +19,10 @@ use storage::{LogPosition, ReadMode};
 use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
 
-use super::client::{FetchClient, is_from_follower};
 use super::limits::FetchLimits;
 use super::partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TopicKey};
-use crate::partition::{Partition, ReadEnd, SessionChanges, WaiterId};
+use super::requester::{FetchClient, is_from_follower};
+use crate::partition::{FetchSessionChanges, Partition, ReadEnd, WaiterId};
 use crate::view::View;
 
 /// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need not name
@@ -60,7 +60,7 @@ pub struct SessionPartitions {
     numbers: HashMap<(TopicKey, PartitionIndex), u32>,
     queue: VecDeque<u32>,
     /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the session.
-    changes: Arc<SessionChanges>,
+    changes: Arc<FetchSessionChanges>,
     name_bytes: usize,
     /// `true` from the arrival of a request until its first complete read attempt. Only then is the client known to be
     /// alive.
@@ -273,18 +273,21 @@ impl SessionPartitions {
         self.enqueue_changed();
         let parts = Vec::with_capacity(self.queue.len());
         let mut result = SessionRead { parts, totals: ReadTotals::default(), needs_disk: false };
+        // Bounded by the present length, because partitions return to the end of the queue.
         for _ in 0..self.queue.len() {
             let Some(number) = self.queue.pop_front() else { break };
             let Some(queued) = &mut self.by_number[number as usize] else { continue };
             let max_bytes = limits.remaining(result.totals.bytes, queued.request.max_bytes());
             // Each request of a session repeats the offsets that it doesn't change.
             queued.is_first = queued.is_first || self.is_new_request && queued.is_awaited(sender);
+            // Only the first batch of the whole response may exceed the limits (KIP-74).
             let read = queued.read(view, sender, max_bytes, result.totals.bytes == 0, mode);
             if read.needs_disk {
                 self.queue.push_front(number);
                 result.needs_disk = true;
                 break;
             }
+            // Only a registered partition may leave the queue, or the session would miss its next change.
             if queued.registration.is_some() && queued.is_unchanged(&read) && !queued.is_awaited(sender) {
                 queued.is_queued = false;
                 continue;
@@ -293,6 +296,7 @@ impl SessionPartitions {
             result.totals.add(&queued.request, &read, max_bytes);
             result.parts.push((number, read));
         }
+        // An attempt that stopped for the disk has not reached all partitions, so the request stays new for the next one.
         self.is_new_request &= result.needs_disk;
         result
     }
@@ -324,6 +328,7 @@ impl SessionPartitions {
                 changes.push(PartitionChange { topic: queued.topic.clone(), index: queued.request.index, read });
             }
         }
+        // Last in the queue, so that partitions with many records don't use up the limit of every response.
         self.queue.extend(with_records);
         changes
     }
@@ -432,13 +437,14 @@ impl SessionPartition {
 
     /// Registers the session for the partition's next change, unless it is registered already. Returns whether the client still
     /// knows the partition's offsets: if so, `changes` gets every later change.
-    fn register(&mut self, number: u32, changes: &Arc<SessionChanges>) -> bool {
+    fn register(&mut self, number: u32, changes: &Arc<FetchSessionChanges>) -> bool {
         let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) else { return false };
         let end = self.request.end;
         if self.registration.is_none() {
             let Some(waiters) = partition.waiters(end) else { return false };
             self.registration = Some(waiters.register_session(partition.read_end(end).offset, changes, number));
         }
+        // Read after the registration: a change before it shows here, and a later one wakes the session.
         let now = KnownOffsets {
             high_watermark: partition.high_watermark().offset,
             log_start_offset: partition.log_start_offset(),

@@ -13,7 +13,7 @@ use storage::{LastStop, Log, LogConfig, NewLog, OpenError, OpenProgress};
 use crate::log_dirs::{ListedLogs, LogDirs, LogLocation, in_parallel};
 
 /// A log that a partition needs, to be opened or created.
-pub struct NeededLog {
+pub struct LogToOpen {
     /// The name of the log to open or create, `<topic>-<partition>`.
     pub name: String,
     /// The id of the partition's topic.
@@ -26,7 +26,7 @@ pub struct NeededLog {
 
 /// The reason why the log of a partition could not be opened or created.
 #[derive(Debug, thiserror::Error)]
-pub enum LogUnavailable {
+pub enum LogUnavailableError {
     /// The log cannot be opened or created, for the reason in the error.
     #[error(transparent)]
     Open(#[from] OpenError),
@@ -39,13 +39,13 @@ pub enum LogUnavailable {
     Missing,
 }
 
-impl From<io::Error> for LogUnavailable {
-    fn from(error: io::Error) -> LogUnavailable {
-        LogUnavailable::Open(error.into())
+impl From<io::Error> for LogUnavailableError {
+    fn from(error: io::Error) -> LogUnavailableError {
+        LogUnavailableError::Open(error.into())
     }
 }
 
-/// The part of the control thread that opens and creates logs in the log directories.
+/// The part of the thread `hosting` that opens and creates logs in the log directories.
 pub struct LogOpener {
     /// The log directories in which logs are opened and created.
     pub dirs: Arc<LogDirs>,
@@ -63,19 +63,19 @@ pub struct LogOpener {
 /// The logs to open and to create in one log directory. Each log comes with its index in the list of all logs that are to be
 /// opened or created.
 #[derive(Default)]
-struct DirWork {
+struct DirOpenPlan {
     existing: Vec<(usize, (String, Arc<LogConfig>))>,
     new: Vec<(usize, NewLog)>,
 }
 
-type OpenedLog = Result<Log, LogUnavailable>;
+type OpenedLog = Result<Log, LogUnavailableError>;
 
 impl LogOpener {
     /// Opens each needed log. Creates a log that does not exist: its topic is new, or a crash came after the topic was committed
     /// and before the log was created. Returns the results in the order of `needed`. `log_counts` has the number of open logs in
     /// each log directory, by which the directories of new logs are chosen. `listed` has the logs that the start has found
     /// already, so that they need no search.
-    pub fn open_all(&self, needed: Vec<NeededLog>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
+    pub fn open_all(&self, needed: Vec<LogToOpen>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
         let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
         let progress = OpeningProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
@@ -90,22 +90,22 @@ impl LogOpener {
         for (index, result) in opened.into_iter().flatten() {
             results[index] = Some(result);
         }
-        results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailable::Missing))).collect()
+        results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect()
     }
 
     /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log that no
     /// directory can open or create.
     fn assign_dirs(
         &self,
-        needed: Vec<NeededLog>,
+        needed: Vec<LogToOpen>,
         mut log_counts: Vec<usize>,
         listed: &ListedLogs,
         results: &mut [Option<OpenedLog>],
-    ) -> Vec<DirWork> {
-        let mut work: Vec<DirWork> = log_counts.iter().map(|_| DirWork::default()).collect();
+    ) -> Vec<DirOpenPlan> {
+        let mut work: Vec<DirOpenPlan> = log_counts.iter().map(|_| DirOpenPlan::default()).collect();
         let mut not_found = Vec::new();
         for (index, needed) in needed.into_iter().enumerate() {
-            let NeededLog { name, topic_id, config, is_new } = needed;
+            let LogToOpen { name, topic_id, config, is_new } = needed;
             match self.dirs.find(&name, topic_id, listed) {
                 Ok(LogLocation::Found(dir)) => {
                     log_counts[dir] += 1;
@@ -115,8 +115,9 @@ impl LogOpener {
                     log_counts[dir] += 1;
                     work[dir].new.push((index, NewLog { name, topic_id, config }));
                 }
+                // The log may lie in a directory that is missing or has failed. An empty log in its place would lose its records.
                 Ok(LogLocation::NotFound) if !is_new && self.dirs.may_hide_logs() => {
-                    results[index] = Some(Err(LogUnavailable::Missing));
+                    results[index] = Some(Err(LogUnavailableError::Missing));
                 }
                 Ok(LogLocation::NotFound) => not_found.push((index, NewLog { name, topic_id, config })),
                 Err(error) => results[index] = Some(Err(error.into())),
@@ -129,14 +130,14 @@ impl LogOpener {
                     log_counts[dir] += 1;
                     work[dir].new.push((index, new));
                 }
-                None => results[index] = Some(Err(LogUnavailable::Missing)),
+                None => results[index] = Some(Err(LogUnavailableError::Missing)),
             }
         }
         work
     }
 
     /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all needed logs.
-    fn open_in_dir(&self, dir: usize, work: DirWork, opening: &OpeningProgress<'_>) -> Vec<(usize, OpenedLog)> {
+    fn open_in_dir(&self, dir: usize, work: DirOpenPlan, opening: &OpeningProgress<'_>) -> Vec<(usize, OpenedLog)> {
         let stop = self.stops[dir];
         let dir = &self.dirs.all()[dir];
         let (indexes, existing): (Vec<usize>, Vec<_>) = work.existing.into_iter().unzip();
@@ -151,7 +152,7 @@ impl LogOpener {
         let (new_indexes, new): (Vec<usize>, Vec<_>) = work.new.into_iter().unzip();
         let created = dir.create_logs(new, self.threads);
         let opened = indexes.into_iter().zip(opened).chain(new_indexes.into_iter().zip(created));
-        opened.map(|(index, result)| (index, result.map_err(LogUnavailable::from))).collect()
+        opened.map(|(index, result)| (index, result.map_err(LogUnavailableError::from))).collect()
     }
 }
 
@@ -160,12 +161,12 @@ struct OpeningProgress<'c> {
     clock: &'c Clock,
     logs: usize,
     done: AtomicUsize,
-    interval: Mutex<MessageInterval>,
+    interval: Mutex<ProgressLogInterval>,
 }
 
 impl OpeningProgress<'_> {
     fn new(clock: &Clock, logs: usize) -> OpeningProgress<'_> {
-        let interval = Mutex::new(MessageInterval::begin(clock.monotonic()));
+        let interval = Mutex::new(ProgressLogInterval::begin(clock.monotonic()));
         OpeningProgress { clock, logs, done: AtomicUsize::new(0), interval }
     }
 
@@ -178,13 +179,13 @@ impl OpeningProgress<'_> {
 }
 
 /// A limit on the log messages about opened logs: one per second, and none in the first second.
-struct MessageInterval {
+struct ProgressLogInterval {
     next: Duration,
 }
 
-impl MessageInterval {
-    fn begin(now: Duration) -> MessageInterval {
-        MessageInterval { next: now + Duration::from_secs(1) }
+impl ProgressLogInterval {
+    fn begin(now: Duration) -> ProgressLogInterval {
+        ProgressLogInterval { next: now + Duration::from_secs(1) }
     }
 
     /// Returns whether a log message about opened logs is due at `now`: a second has passed since the latest one, or since the
@@ -192,7 +193,7 @@ impl MessageInterval {
     fn is_over(&mut self, now: Duration) -> bool {
         let is_over = now >= self.next;
         if is_over {
-            *self = MessageInterval::begin(now);
+            *self = ProgressLogInterval::begin(now);
         }
         is_over
     }
@@ -204,7 +205,7 @@ mod tests {
 
     #[test]
     fn progress_is_logged_once_a_second_and_not_in_the_first_second() {
-        let mut interval = MessageInterval::begin(Duration::ZERO);
+        let mut interval = ProgressLogInterval::begin(Duration::ZERO);
         let logged: Vec<u64> =
             (0..=30).filter(|tenths| interval.is_over(Duration::from_millis(tenths * 100))).collect();
         assert_eq!(logged, [10, 20, 30]);

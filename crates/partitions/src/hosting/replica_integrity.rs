@@ -49,10 +49,10 @@ impl DoubtfulReplicas {
     }
 }
 
-/// Keeps the doubts of a broker, and the notes in its log directories, up to date.
+/// The keeper of a broker's doubtful replicas, and of the notes about them in its log directories.
 pub struct ReplicaIntegrity {
     broker: BrokerId,
-    dirs: Vec<LastUse>,
+    dirs: Vec<PreviousDirState>,
     doubts: DoubtfulReplicas,
     /// The note that all directories have; `None` while they have none, or different ones.
     noted: Option<ReplicasNote>,
@@ -61,7 +61,7 @@ pub struct ReplicaIntegrity {
 }
 
 /// A log directory as the last process left it.
-struct LastUse {
+struct PreviousDirState {
     dir: Arc<LogDir>,
     stop: LastStop,
     note: Option<ReplicasNote>,
@@ -70,9 +70,10 @@ struct LastUse {
 impl ReplicaIntegrity {
     /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process stopped.
     pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastStop)>) -> ReplicaIntegrity {
-        let read = |(dir, stop): (Arc<LogDir>, LastStop)| LastUse { note: dir.replicas_note(), dir, stop };
-        let dirs: Vec<LastUse> = dirs.into_iter().map(read).collect();
+        let read = |(dir, stop): (Arc<LogDir>, LastStop)| PreviousDirState { note: dir.replicas_note(), dir, stop };
+        let dirs: Vec<PreviousDirState> = dirs.into_iter().map(read).collect();
         let noted = dirs.first().and_then(|first| first.note.clone());
+        // Notes that differ, after a crash between two of them or with a new directory, prove no epoch.
         let noted = noted.filter(|note| dirs.iter().all(|other| other.note.as_ref() == Some(note)));
         ReplicaIntegrity { broker, dirs, doubts: DoubtfulReplicas::default(), noted, expected: HashMap::new() }
     }
@@ -106,6 +107,7 @@ impl ReplicaIntegrity {
                 }
             }
         }
+        // Stored before recovery changes the logs, so that another crash doesn't erase the doubts.
         self.note(image, self.noted_synced());
     }
 
@@ -126,6 +128,7 @@ impl ReplicaIntegrity {
     /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings change.
     pub fn before_settings(&mut self, synced: &SyncedTopics) {
         if let Some(noted) = &self.noted {
+            // The intersection: a topic that becomes synced counts only once its log has been flushed.
             self.store(ReplicasNote { synced: noted.synced.intersection(synced), ..noted.clone() });
         }
     }
@@ -169,12 +172,15 @@ impl ReplicaIntegrity {
     }
 }
 
-impl LastUse {
+impl PreviousDirState {
     /// Returns whether the directory has all records of a partition that it had when the replica was in sync.
     fn has_kept(&self, key @ (topic, _): PartitionKey) -> bool {
         match (self.stop, &self.note) {
+            // A doubt of an earlier process stays, however cleanly the last one stopped.
             (_, Some(note)) if note.broker_epoch < 0 || note.doubtful.contains(&key) => false,
+            // The page cache outlives a killed process.
             (LastStop::Clean, _) | (LastStop::ProcessCrash, Some(_)) => true,
+            // Only these topics had all acknowledged records on disk.
             (LastStop::PowerFailure, Some(note)) => note.synced.contains(topic),
             (LastStop::Unknown, _) | (_, None) => false,
         }

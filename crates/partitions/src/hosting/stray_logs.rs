@@ -160,6 +160,7 @@ enum LeftoverResult {
 fn handle_one(dirs: &LogDirs, dir: &LogDir, known: &KnownTopics<'_>, leftover: Leftover) -> io::Result<LeftoverResult> {
     match action_for(dirs, dir, known, &leftover)? {
         LeftoverAction::Remove => {
+            // Renamed first, because the trash removes a directory only if its name ends in -delete.
             let deleted = match leftover.kind {
                 LeftoverKind::Deleted => leftover,
                 LeftoverKind::Stray | LeftoverKind::Future => dir.change_kind(&leftover, LeftoverKind::Deleted)?,
@@ -195,6 +196,7 @@ fn action_for(
         LogOwner::DeletedTopic => LeftoverAction::Remove,
         // The leftover comes from a move: the old log, or an unfinished copy.
         LogOwner::Partition if dirs.have(&log)? && !is_stray => LeftoverAction::Remove,
+        // A restored log could hide a newer one in a directory that is missing or has failed.
         LogOwner::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverAction::Keep,
         LogOwner::Partition => LeftoverAction::Restore(log),
         LogOwner::OtherBrokers if !is_stray => LeftoverAction::Remove,

@@ -51,16 +51,16 @@ fn image(partitions: i32, configs: &[(ConfigResource, &str, &str)]) -> Image {
 }
 
 /// A partition in the cluster metadata: the ids of the brokers that have a replica, the leader, and the leader epoch.
-type Assigned<'a> = (&'a [i32], Option<i32>, i32);
+type ReplicaAssignment<'a> = (&'a [i32], Option<i32>, i32);
 
 /// Returns cluster metadata with the topic `t`, which has these partitions.
-fn cluster(partitions: &[Assigned<'_>]) -> Image {
+fn cluster(partitions: &[ReplicaAssignment<'_>]) -> Image {
     Image::restore(Uuid::ZERO, LogEnd::START, &topic(partitions)).unwrap()
 }
 
 /// Returns the records that register this node and create the topic `t` with these partitions.
-fn topic(partitions: &[Assigned<'_>]) -> Vec<Record> {
-    let partition = |(index, &(replicas, leader, leader_epoch)): (i32, &Assigned<'_>)| {
+fn topic(partitions: &[ReplicaAssignment<'_>]) -> Vec<Record> {
+    let partition = |(index, &(replicas, leader, leader_epoch)): (i32, &ReplicaAssignment<'_>)| {
         let replicas: Vec<BrokerId> = replicas.iter().copied().map(BrokerId).collect();
         Record::from(PartitionRecord {
             topic_id: TOPIC,
@@ -98,7 +98,7 @@ fn open_partitions(view: &View) -> usize {
     view.topic("t").unwrap().open_partitions().count()
 }
 
-/// Applies `image` as the control thread does, and returns the view that the thread would publish.
+/// Applies `image` as the thread `hosting` does, and returns the view that the thread would publish.
 fn publish(hosting: &mut HostedLogs, view: &View, image: Image) -> View {
     let image = Arc::new(image);
     if !hosting.is_compared {
@@ -209,7 +209,7 @@ fn logs(hosting: &HostedLogs) -> Vec<String> {
 #[test]
 fn a_node_opens_its_own_replicas_and_serves_those_that_it_leads() {
     let mut hosting = hosting(&SimDisk::new());
-    let partitions: [Assigned<'_>; 4] =
+    let partitions: [ReplicaAssignment<'_>; 4] =
         [(&[1], Some(1), 0), (&[2], Some(2), 0), (&[2, 1], Some(2), 0), (&[1], None, 0)];
     let view = publish(&mut hosting, &View::default(), cluster(&partitions));
     assert_eq!(logs(&hosting), ["t-0", "t-2", "t-3"]);

@@ -10,9 +10,8 @@ const CHOICES_MAX: usize = 10_000;
 #[derive(Debug, Default)]
 pub struct PreferredDirs {
     choices: HashMap<Arc<str>, PreferredDir>,
-    /// The names of the logs with a chosen directory, by the numbers of the choices, so that the oldest comes first.
+    /// The names by the numbers of their choices, so that the oldest comes first.
     names: BTreeMap<u64, Arc<str>>,
-    /// The number that the next choice of a log directory gets.
     next_number: u64,
 }
 

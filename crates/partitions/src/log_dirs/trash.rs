@@ -44,6 +44,7 @@ impl Trash {
         }
         let trash = self.clone();
         self.pool.run(Box::new(move || {
+            // `next` releases the lock, so `add` never waits for the disk.
             while let Some(path) = trash.next(now) {
                 if let Err(error) = remove(&trash.disk, &path) {
                     tracing::warn!(
@@ -53,6 +54,7 @@ impl Trash {
                     );
                 }
             }
+            // A path that was added just now stays until the next call, which the periodic tasks make every second.
             trash.is_removing.store(false, Ordering::Release);
         }));
     }

@@ -130,6 +130,7 @@ impl Cleaner {
     pub fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
         let now = Timestamp(self.clock.now_ms());
         let Some(partition) = self.dirtiest(now, postponed) else { return false };
+        // Another thread may have taken the log since the search. `true` makes this one search again at once.
         if !partition.cleaning().claim(partition.reader(), self.clock.monotonic()) {
             return true;
         }
@@ -178,8 +179,10 @@ impl Cleaner {
     fn clean(&self, partition: &Partition, part: DirtyPart, settings: &CleanerConfig, now: Timestamp) -> bool {
         let Some(compaction) = partition.compaction() else { return false };
         let (threads, mut secret) = (settings.threads.clamp(1, THREADS_MAX), [0; 16]);
+        // A fresh secret for each run, so that no producer can choose keys whose hashes collide.
         self.rng.fill(&mut secret);
         let memory = CompactionMemory {
+            // As in Kafka, `log.cleaner.dedupe.buffer.size` is for all threads together.
             map_bytes: usize::try_from(settings.dedupe_bytes).unwrap_or(usize::MAX) / threads,
             load_factor: settings.load_factor,
             // One half for reading, one for writing.
@@ -206,8 +209,12 @@ impl Cleaner {
                     tracing::info!(log, "the log can be compacted again");
                 }
                 partition.cleaning().note_compacted(Timestamp(self.clock.now_ms()));
+                // Stores how far the log is compacted now, instead of at the next periodic checkpoint.
                 if let Err(error) = partition.dir().write_checkpoints() {
-                    tracing::warn!(%error, "the checkpoint of compacted logs could not be written; the broker tries again");
+                    tracing::warn!(
+                        %error,
+                        "the checkpoint of compacted logs could not be written; the broker tries again"
+                    );
                 }
                 true
             }
@@ -233,8 +240,8 @@ impl Cleaner {
         let reader = partition.reader();
         if partition.cleaning().set_aside(error, reader, self.clock.monotonic()) {
             tracing::error!(log = reader.log_name(), %error,
-                "the log can't be compacted; it keeps all records, and the broker tries again after a growing pause, or once the log has \
-                 changed");
+                "the log can't be compacted; it keeps all records, and the broker tries again after a growing \
+                 pause, or once the log has changed");
         }
     }
 
@@ -242,6 +249,7 @@ impl Cleaner {
     fn pace(&self, bytes: u64) -> io::Result<()> {
         self.metrics.cleaner_io_bytes.fetch_add(bytes, Relaxed);
         self.throttle.spend(bytes, self.clock.monotonic());
+        // Also without a limit, so that a long compaction notices that the node stops.
         let mut is_stopping = self.stop.wait(Duration::ZERO);
         while !is_stopping && let Some(pause) = self.throttle.pause(self.clock.monotonic()) {
             is_stopping = self.stop.wait(pause);

@@ -1,9 +1,9 @@
 //! Runs the threads for periodic work on the logs: retention, flushes, checkpoints, checks of the disk space, removal of files.
 //!
-//! Each log directory has its own thread, so none waits for the disk of another. [`schedule`] decides which task is due. No task
+//! Each log directory has its own thread, so none waits for the disk of another. `schedule` decides which task is due. No task
 //! changes the cluster metadata.
 
-mod clock_steps;
+mod clock_jumps;
 mod schedule;
 mod shared_task;
 mod signal;
@@ -24,8 +24,8 @@ use storage::LogDir;
 use crate::log_dirs::Trash;
 use crate::partition::{Partition, RetentionError};
 use crate::view::{HostedTopic, View};
-use clock_steps::ClockSteps;
-use schedule::{OPEN_OFFLINE_INTERVAL, Schedule, Task};
+use clock_jumps::ClockJumpDetector;
+use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
 pub use shared_task::SharedTask;
 pub use signal::{TasksSignal, signal_channel};
 
@@ -66,7 +66,7 @@ impl TasksThread {
         signals: SyncSender<TasksSignal>,
         received: Receiver<TasksSignal>,
     ) -> io::Result<TasksThread> {
-        let schedule = Schedule::new(intervals, tasks.clock.monotonic());
+        let schedule = TaskSchedule::new(intervals, tasks.clock.monotonic());
         let thread = thread::Builder::new().name("tasks".to_owned()).spawn(move || {
             let _guard = ThreadEndGuard { metrics: Arc::clone(&tasks.metrics), flag: |metrics| &metrics.tasks_ended };
             tasks.run(schedule, &received);
@@ -85,32 +85,34 @@ impl TasksThread {
 }
 
 impl PeriodicTasks {
-    fn run(&self, mut schedule: Schedule, signals: &Receiver<TasksSignal>) {
-        let mut steps = ClockSteps::from(&self.clock);
+    fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<TasksSignal>) {
+        let mut jumps = ClockJumpDetector::from(&self.clock);
         loop {
             while let Some(task) = schedule.take_due(self.clock.monotonic()) {
-                self.perform(task, &mut steps);
+                self.perform(task, &mut jumps);
             }
             let wait = schedule.next_due().saturating_sub(self.clock.monotonic());
             match signals.recv_timeout(wait) {
-                Ok(TasksSignal::SettingsChanged) => schedule.run_now(Task::Retention, self.clock.monotonic()),
+                Ok(TasksSignal::SettingsChanged) => {
+                    schedule.run_now(PeriodicTaskKind::Retention, self.clock.monotonic())
+                }
                 Ok(TasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,
                 Err(RecvTimeoutError::Timeout) => {}
             }
         }
     }
 
-    fn perform(&self, task: Task, steps: &mut ClockSteps) {
+    fn perform(&self, task: PeriodicTaskKind, jumps: &mut ClockJumpDetector) {
         let now = Timestamp(self.clock.now_ms());
         match task {
             // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a time.
-            Task::Trash => self.trash.remove_due(self.clock.monotonic()),
-            Task::Room => self.check_room(),
-            Task::Flush => self.each(|partition| partition.flush_if_due(now)),
-            Task::Retention => self.apply_retention(now, steps.set_ahead_ms(&self.clock)),
-            Task::Producers => self.each(|partition| partition.expire_producers(now)),
-            Task::Checkpoints => self.write_checkpoints(),
-            Task::OpenOffline => {
+            PeriodicTaskKind::Trash => self.trash.remove_due(self.clock.monotonic()),
+            PeriodicTaskKind::Room => self.check_room(),
+            PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
+            PeriodicTaskKind::Retention => self.apply_retention(now, jumps.set_ahead_ms(&self.clock)),
+            PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(now)),
+            PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
+            PeriodicTaskKind::OpenOffline => {
                 // Half of the interval, because the threads of the directories reach this task at different times.
                 if self.open_offline.claim(self.clock.monotonic(), OPEN_OFFLINE_INTERVAL / 2)
                     && self.published.load().topics().any(|topic| topic.has_offline())
@@ -144,6 +146,7 @@ impl PeriodicTasks {
             Some((topic, partition, unless_retired(topic, partition, noted)?))
         });
         let expired: Vec<_> = expired.collect();
+        // One checkpoint for all logs, before any record goes, so that no crash brings expired records back.
         if expired.iter().any(|(_, partition, start)| *start > partition.log_start_offset())
             && let Err(error) = self.dir.write_checkpoints()
         {
@@ -158,6 +161,7 @@ impl PeriodicTasks {
             let removed = partition.advance_start(start, now).map_err(RetentionError::from);
             let Some(removed) = unless_retired(topic, partition, removed) else { continue };
             self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
+            // Delayed, because responses on their way may still read the segments.
             let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
             removed.into_iter().for_each(|path| self.trash.add(path, due));
         }

@@ -6,8 +6,7 @@
 //!                                                                                        '--> try again later
 //! ```
 //!
-//! [`storage`] does the work, without the lock on the log. This module decides which segments are due ([`due`]), keeps the reads within
-//! their budget, reads other replicas ([`replicas`]), and remembers failed repairs ([`failures`]).
+//! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`), keeps the reads within their budget, reads other replicas (`remote_replicas`), and remembers failed repairs (`failed_repairs`).
 
 mod failed_repairs;
 mod remote_replicas;
@@ -54,7 +53,7 @@ pub struct Scrubber {
     pub dirs: Vec<Arc<LogDir>>,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
-    /// The way to the other replicas.
+    /// The settings of connections to the other replicas.
     pub route: BrokerRoute,
     /// The clock that decides which segments are due.
     pub clock: Clock,
@@ -140,7 +139,10 @@ impl Scrubber {
         if let Some(dir) = self.dirs.first().filter(|dir| !dir.failed())
             && let Err(error) = dir.note_scrubbed_until(until)
         {
-            tracing::debug!(%error, "the progress of the scrubber could not be stored; some segments may be checked again");
+            tracing::debug!(
+                %error,
+                "the progress of the scrubber could not be stored; some segments may be checked again"
+            );
         }
     }
 
@@ -164,6 +166,7 @@ impl Scrubber {
         // Twice the rate that is needed, because the segments are not due at regular times.
         let needed = u128::from(bytes) * 1000 / interval.as_millis().max(1);
         self.checks.set_rate(u64::try_from(2 * needed).unwrap_or(u64::MAX).max(CHECK_RATE_MIN));
+        // In the order of time, so that one timestamp says which segments are done, also after a restart.
         due.sort_by_key(|(at, ..)| *at);
         for (at, partition, base_offset) in due {
             if self.check(&partition, base_offset, failures).is_err() {
@@ -212,7 +215,8 @@ impl Scrubber {
             (true, _) => "the page cache still has all of it; the file is written anew",
             (false, false) => "the records are fetched again from another broker",
             (false, true) => {
-                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other records are served"
+                "no other broker has the partition in sync, so consumers get CORRUPT_MESSAGE there; all other \
+                 records are served"
             }
         };
         tracing::error!(file = %file.display(), offsets, "the disk has damaged a segment: {what_now}");
@@ -236,7 +240,7 @@ impl Scrubber {
 
     /// Repairs a segment, and logs the result unless it is that of the last attempt.
     fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedRepairs) {
-        // Both would write files of the same names.
+        // A compaction of the same log would write files of the same names.
         if !partition.cleaning().claim_for_repair() {
             return;
         }
@@ -258,7 +262,12 @@ impl Scrubber {
                     partition.cleaning().suspect();
                 }
                 if is_news && !matches!(error, RepairError::GivenUp) && reason != NO_REPLICA {
-                    tracing::error!(log, %base_offset, reason, "a damaged segment can't be repaired yet; the broker tries again");
+                    tracing::error!(
+                        log,
+                        %base_offset,
+                        reason,
+                        "a damaged segment can't be repaired yet; the broker tries again"
+                    );
                 }
             }
         }
@@ -294,6 +303,7 @@ impl Scrubber {
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
             };
             match scrub.repair(base_offset, &RepairRun { replica: &replica, ..run }) {
+                // Only this replica can't help, so the next one is tried.
                 Err(RepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
                 repaired => return repaired,
             }

@@ -2,7 +2,7 @@
 
 use record::Offset;
 
-use super::leadership::Tenure;
+use super::leadership::LeadershipTenure;
 
 /// The state that a partition must reach before records are acknowledged, or before a client learns of a change that depends on
 /// them.
@@ -13,7 +13,7 @@ pub struct AckPoint {
     /// The offset that the high watermark must reach; `None` if other replicas don't matter.
     pub committed: Option<Offset>,
     /// The tenure in which this node has appended the records. A later leader may have removed them.
-    pub tenure: Tenure,
+    pub tenure: LeadershipTenure,
 }
 
 impl AckPoint {

@@ -32,6 +32,7 @@ impl Partition {
         if is_durable && is_committed {
             return Some(Ok(()));
         }
+        // Checked after success, so that a retired partition still acknowledges the records that it had made safe.
         let state = self.log.state();
         if state.is_retired() {
             return Some(Err(state.error()));
@@ -39,6 +40,7 @@ impl Partition {
         if !is_same_tenure {
             return Some(Err(PartitionAppendError::NotLeader));
         }
+        // A failed sync is final: the kernel may have dropped the pages, and a later sync would not say so.
         let failed = !is_durable && point.durable.0 <= self.flush_failed_below.load(Ordering::Acquire);
         failed.then_some(Err(PartitionAppendError::NotDurable))
     }

@@ -23,6 +23,7 @@ impl Partition {
     /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed and stable.
     pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyPart, ReadError> {
         let compacted_to = self.dir.compacted_to(&self.reader.log_name())?;
+        // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.
         self.reader.dirty_part(compacted_to, self.last_stable().offset, &self.compaction_rules(), now)
     }
 
@@ -39,6 +40,7 @@ impl Partition {
     /// Returns the log for a compaction; `None` if the partition is out of service. The compaction keeps all
     /// tombstones and markers while a follower copies the log.
     pub fn compaction(&self) -> Option<Compaction> {
+        // A follower that is behind would never see a removed tombstone, and would keep the deleted key.
         let is_copied = self.replication.get().and_then(|of| of.with_leader(|leader| leader.has_copying_follower()));
         self.log.with(|log| log.compaction().keeping_deletions(is_copied == Some(true))).ok()
     }

@@ -57,6 +57,7 @@ impl CleanerState {
         if self.is_claimed.swap(true, Relaxed) {
             return false;
         }
+        // Checked with the claim, because another thread may have failed on this log since the search.
         let is_due = self.is_due(log, now);
         if !is_due {
             self.release();
@@ -97,6 +98,7 @@ impl CleanerState {
         let is_new = before.is_none_or(|before| before.reason != reason);
         let (kind, obstacle) = (error.kind(), Obstacle::of(error, log));
         *failure = Some(FailedCompaction { kind, reason, obstacle, pause, next_attempt: now + pause });
+        // Only a new reason asks the scrubber, or each retry would have it read the whole log again.
         self.is_suspect.fetch_or(is_new, Relaxed);
         is_new
     }

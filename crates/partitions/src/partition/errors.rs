@@ -34,7 +34,7 @@ pub enum PartitionAppendError {
 
 /// The reason why a partition got no transaction marker.
 #[derive(Debug, thiserror::Error)]
-pub enum PartitionEndError {
+pub enum MarkerAppendError {
     /// The partition takes no writes, for the reason in the error.
     #[error(transparent)]
     Partition(#[from] PartitionAppendError),

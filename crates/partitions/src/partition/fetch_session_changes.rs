@@ -8,19 +8,20 @@ use net::wake::Wake;
 
 /// The partitions of one fetch session that have changed, with the waiting fetch that the next change wakes.
 #[derive(Default)]
-pub struct SessionChanges(Mutex<State>);
+pub struct FetchSessionChanges(Mutex<ChangedPartitions>);
 
 #[derive(Default)]
-struct State {
+struct ChangedPartitions {
     /// The changed partitions, by the numbers that the session gave to them. A waiter adds its number once, so the registered
     /// waiters bound the length.
     changed: Vec<u32>,
     wake: Option<Wake>,
 }
 
-impl SessionChanges {
+impl FetchSessionChanges {
     /// Adds the partition that the session knows as `number` to the changed ones, and wakes the fetch that waits for a change.
     pub fn add(&self, number: u32) {
+        // The task is woken without the lock, because it takes the changes first.
         let wake = {
             let mut state = self.lock();
             state.changed.push(number);
@@ -32,7 +33,7 @@ impl SessionChanges {
     }
 
     /// Registers the task of `cx`, which the next change of a partition of the fetch session wakes. Wakes a task that was
-    /// registered before. The caller must call [`SessionChanges::take`] after this, not before, or it misses a change in between.
+    /// registered before. The caller must call [`FetchSessionChanges::take`] after this, not before, or it misses a change in between.
     pub fn wake_on_change(&self, cx: &Context<'_>) {
         let mut state = self.lock();
         if state.wake.as_ref().is_some_and(|wake| wake.will_wake(cx)) {
@@ -40,6 +41,7 @@ impl SessionChanges {
         }
         let replaced = state.wake.replace(Wake::of(cx));
         drop(state);
+        // The replaced fetch must not sleep until its deadline: it finds that a later request has advanced the session.
         if let Some(replaced) = replaced {
             replaced.wake();
         }
@@ -50,7 +52,7 @@ impl SessionChanges {
         std::mem::take(&mut self.lock().changed)
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, ChangedPartitions> {
         // No statement under this lock can panic half-way through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -15,20 +15,20 @@ pub const FLUSHES_MAX: usize = 8;
 
 /// A queue of partitions (`P`) to flush, which the threads of a pool take first come, first served. A clone is another handle to
 /// the same queue.
-pub struct FlushQueue<P>(Arc<Shared<P>>);
+pub struct FlushQueue<P>(Arc<SharedFlushQueue<P>>);
 
-struct Shared<P> {
+struct SharedFlushQueue<P> {
     /// The pool of threads that flush partitions. The reference is weak, because the last partition may be dropped on a thread of
     /// the pool, and a pool cannot wait for its own thread.
     pool: Weak<Pool>,
     metrics: Arc<Metrics>,
     flush: fn(&P),
-    queue: Mutex<Queue<P>>,
+    queue: Mutex<PendingFlushes<P>>,
 }
 
 /// The partitions that wait for a flush, with the number of threads that flush. Each partition is queued at most once, which
 /// bounds the length.
-struct Queue<P> {
+struct PendingFlushes<P> {
     partitions: VecDeque<Arc<P>>,
     workers: usize,
 }
@@ -56,8 +56,8 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
     /// Creates an empty queue. The threads of `pool` take partitions from it and call `flush` with each. Nothing else may use
     /// `pool`, because [`FlushQueue::add`] must not block. Once the caller drops the pool, the queue flushes nothing more.
     pub fn new(pool: &Arc<Pool>, metrics: Arc<Metrics>, flush: fn(&P)) -> FlushQueue<P> {
-        let queue = Mutex::new(Queue { partitions: VecDeque::new(), workers: 0 });
-        FlushQueue(Arc::new(Shared { pool: Arc::downgrade(pool), metrics, flush, queue }))
+        let queue = Mutex::new(PendingFlushes { partitions: VecDeque::new(), workers: 0 });
+        FlushQueue(Arc::new(SharedFlushQueue { pool: Arc::downgrade(pool), metrics, flush, queue }))
     }
 
     /// Requests a flush of everything that the partition's log holds now.
@@ -72,6 +72,7 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
         let Some(pool) = self.0.pool.upgrade() else { return };
         let mut queue = self.0.lock();
         queue.partitions.push_back(partition);
+        // Workers end under this lock and only with an empty queue, so one of them will take the partition.
         if queue.workers >= FLUSHES_MAX {
             return;
         }
@@ -83,9 +84,10 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
 
     /// Flushes partitions on the calling thread until the queue is empty.
     fn work(&self) {
-        let worker = Worker(&self.0);
+        let worker = FlushWorkerGuard(&self.0);
         while let Some(partition) = worker.0.next() {
             let state: &FlushState = (*partition).as_ref();
+            // Before the flush reads the log end: a request from now on may concern later records, and causes another flush.
             state.begin();
             worker.0.metrics.time_flush(|| (worker.0.flush)(&partition));
             // A busy partition goes to the end of the queue, so that the others get their turn.
@@ -97,9 +99,9 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
 }
 
 /// A thread that flushes partitions. When it panics, another may take its place; the log that it flushed is out of service then.
-struct Worker<'s, P>(&'s Shared<P>);
+struct FlushWorkerGuard<'s, P>(&'s SharedFlushQueue<P>);
 
-impl<P> Drop for Worker<'_, P> {
+impl<P> Drop for FlushWorkerGuard<'_, P> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.0.lock().workers -= 1;
@@ -107,17 +109,18 @@ impl<P> Drop for Worker<'_, P> {
     }
 }
 
-impl<P> Shared<P> {
+impl<P> SharedFlushQueue<P> {
     /// Returns the next partition to flush. Returns `None` when the queue is empty: the calling thread no longer counts as a
     /// worker and must end.
     fn next(&self) -> Option<Arc<P>> {
         let mut queue = self.lock();
         let next = queue.partitions.pop_front();
+        // Under the same lock as the empty queue, so that `enqueue` never counts on a worker that is ending.
         queue.workers -= usize::from(next.is_none());
         next
     }
 
-    fn lock(&self) -> MutexGuard<'_, Queue<P>> {
+    fn lock(&self) -> MutexGuard<'_, PendingFlushes<P>> {
         // No flush runs under this lock, so a panic leaves the queue in order.
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -128,7 +131,9 @@ impl FlushState {
     fn request(&self) -> bool {
         let before = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, |state| match state {
             IDLE => Some(QUEUED),
+            // The running flush may have read the log end before the caller's records.
             RUNNING => Some(RUNNING_AGAIN),
+            // A flush that has not begun yet covers the caller's records.
             _ => None,
         });
         before == Ok(IDLE)

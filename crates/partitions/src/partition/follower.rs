@@ -24,9 +24,9 @@ use super::replication::FollowerState;
 use super::waiters::WaiterId;
 pub use truncated_records::RemovedFiles;
 
-/// The place at which a follower continues to copy its leader's log.
+/// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FetchFrom {
+pub struct FetchPosition {
     /// The leader epoch that the follower knows.
     pub epoch: LeaderEpoch,
     /// The end of the follower's log. A fetch from there acknowledges all records before.
@@ -40,7 +40,7 @@ pub struct FetchFrom {
 
 /// The offsets of a leader's log that its followers take over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LeaderBounds {
+pub struct LeaderOffsets {
     /// The offset below which all records are committed.
     pub high_watermark: Offset,
     /// The first offset of the leader's log. The records before are deleted.
@@ -90,7 +90,11 @@ pub enum FollowerAppendError {
     #[error("the leader's records don't continue the log: {0}")]
     Misplaced(AppendFinishedError),
     /// The leader claims that the logs diverge, but names no difference.
-    #[error("the leader names epoch {} and offset {} as the place where the logs diverge, but they agree up to there", .0.epoch, .0.end)]
+    #[error(
+        "the leader names epoch {} and offset {} as the place where the logs diverge, but they agree up to there",
+        .0.epoch,
+        .0.end
+    )]
     NoDivergence(EpochEnd),
     /// The log can't be written, for example because the disk is full.
     #[error(transparent)]
@@ -113,14 +117,14 @@ impl From<AppendError> for FollowerAppendError {
 }
 
 impl Partition {
-    /// Returns the place at which this follower continues to copy; `None` if this node leads the partition, or its log is out of
+    /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its log is out of
     /// service.
-    pub fn fetch_from(&self) -> Option<FetchFrom> {
+    pub fn fetch_from(&self) -> Option<FetchPosition> {
         let place = self.log.with(|log| {
             let Leadership { epoch, is_here } = self.leadership.load();
             let (log_start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
             let last_epoch = if end > log_start { log.epoch_at(Offset(end.0 - 1)) } else { LeaderEpoch::NONE };
-            (!is_here).then_some(FetchFrom { epoch, end, last_epoch, log_start })
+            (!is_here).then_some(FetchPosition { epoch, end, last_epoch, log_start })
         });
         place.ok().flatten()
     }
@@ -137,13 +141,15 @@ impl Partition {
     /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the batches.
     pub fn append_copies(
         self: &Arc<Self>,
-        fetched: &FetchFrom,
+        fetched: &FetchPosition,
         records: &[u8],
-        leader: LeaderBounds,
+        leader: LeaderOffsets,
         now: Timestamp,
     ) -> Result<RemovedFiles, FollowerAppendError> {
+        // Checksums are checked before the lock of the log is taken.
         let batches = FinishedBatches::check(records)?;
         match batches.last() {
+            // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader epoch.
             Some(last) if last.partition_leader_epoch > fetched.epoch => {
                 return Err(FollowerAppendError::LaterEpoch(last.partition_leader_epoch));
             }
@@ -159,6 +165,7 @@ impl Partition {
             let topic = &self.settings.load().topic;
             let rules = (fetched.epoch, &topic.compaction);
             if topic.cleanup.compacts && truncated_records::may_miss_deletions(log, copy, &batches, rules, now) {
+                // Counted as a truncation, so that a move to another log directory gives up its copy.
                 self.truncations.fetch_add(1, Ordering::SeqCst);
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::copy_anew(log, copy, start)?);
@@ -175,6 +182,7 @@ impl Partition {
             self.log_has_grown();
             self.flush_copies();
         }
+        // After the append, because a follower's high watermark never exceeds its own log end.
         self.leaders_high_watermark(leader.high_watermark);
         self.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.reader.end().offset.0)));
         // Records that aren't committed here yet can't be deleted there.
@@ -191,6 +199,7 @@ impl Partition {
         self.truncate_copy(epoch, |log, copy, end| {
             let own = log.end_of_epoch(leaders.epoch).map(|(epoch, end)| EpochEnd { epoch, end });
             let to = truncation(leaders, own, end);
+            // Without a truncation, the next fetch would get the same response for ever.
             if to >= end {
                 return Err(FollowerAppendError::NoDivergence(leaders));
             }
@@ -245,12 +254,21 @@ impl Partition {
             Ok(Truncation { from, to, removed, .. }) => {
                 if from != to {
                     let log = self.reader.log_name();
-                    tracing::warn!(log, %from, %to, "a damaged replica is copied from its leader again, from the damage on");
+                    tracing::warn!(
+                        log,
+                        %from,
+                        %to,
+                        "a damaged replica is copied from its leader again, from the damage on"
+                    );
                 }
                 removed.files
             }
             Err(error) => {
-                tracing::error!(log = self.reader.log_name(), %error, "the damaged end of a replica could not be removed");
+                tracing::error!(
+                    log = self.reader.log_name(),
+                    %error,
+                    "the damaged end of a replica could not be removed"
+                );
                 Vec::new()
             }
         }
@@ -273,7 +291,7 @@ impl Partition {
 
     /// Waits until [`Partition::has_safe_copies`], or until the flush for it has failed.
     pub async fn safe_copies(&self) {
-        SafeCopies { partition: self, waiter: None }.await;
+        FollowerFlushFuture { partition: self, waiter: None }.await;
     }
 
     /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied from its leader.
@@ -298,11 +316,13 @@ impl Partition {
         epoch: LeaderEpoch,
         work: impl FnOnce(&mut Log, &mut FollowerState, Offset) -> Result<RemovedFiles, FollowerAppendError>,
     ) -> Result<Truncation, FollowerAppendError> {
+        // Loaded first, because the high watermark goes back with the end of the log.
         let committed = self.high_watermark().offset;
         let truncated = self.change_copy(epoch, |log, copy| {
             let from = self.reader.end().offset;
             let removed = work(log, copy, from);
             let to = self.reader.end().offset;
+            // Counted before the error is returned: a failed truncation may have removed a part.
             if to != from {
                 self.truncations.fetch_add(1, Ordering::SeqCst);
             }
@@ -321,7 +341,7 @@ impl Partition {
     ) -> Result<T, FollowerAppendError> {
         let changed = self.log.with(|log| match (self.leadership.load(), self.replication.get()) {
             (Leadership { epoch: present, is_here: false }, Some(replication)) if present == epoch => {
-                work(log, &mut replication.copy_state())
+                work(log, &mut replication.follower_state())
             }
             _ => Err(FollowerAppendError::OtherEpoch),
         });
@@ -330,12 +350,12 @@ impl Partition {
 }
 
 /// A future that completes when all copies are on disk where an acknowledgement guarantees that, or never will be.
-struct SafeCopies<'p> {
+struct FollowerFlushFuture<'p> {
     partition: &'p Partition,
     waiter: Option<WaiterId>,
 }
 
-impl Future for SafeCopies<'_> {
+impl Future for FollowerFlushFuture<'_> {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
@@ -349,13 +369,13 @@ impl Future for SafeCopies<'_> {
     }
 }
 
-impl SafeCopies<'_> {
+impl FollowerFlushFuture<'_> {
     fn withdraw(&mut self) {
         self.waiter.take().into_iter().for_each(|waiter| self.partition.flush_waiters.withdraw(waiter));
     }
 }
 
-impl Drop for SafeCopies<'_> {
+impl Drop for FollowerFlushFuture<'_> {
     fn drop(&mut self) {
         self.withdraw();
     }

@@ -1,4 +1,4 @@
-//! The queue of partitions whose leader, this node, may want another in-sync set. `peers/in_sync.rs` takes partitions from it.
+//! The queue of partitions whose leader, this node, may want another in-sync set. Crate `cluster` takes partitions from it and sends AlterPartition.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,9 +8,9 @@ use tokio::sync::Notify;
 /// A queue of partitions (`P`) whose leader may want to change the in-sync set. A clone is another handle to the same queue.
 ///
 /// Each partition is queued at most once, which bounds the length.
-pub struct IsrChangeQueue<P>(Arc<Shared<P>>);
+pub struct IsrChangeQueue<P>(Arc<SharedIsrChangeQueue<P>>);
 
-struct Shared<P> {
+struct SharedIsrChangeQueue<P> {
     /// The queued partitions by their addresses, which differ because the queue keeps the partitions alive.
     partitions: Mutex<HashMap<usize, Arc<P>>>,
     added: Notify,
@@ -24,7 +24,7 @@ impl<P> Clone for IsrChangeQueue<P> {
 
 impl<P> Default for IsrChangeQueue<P> {
     fn default() -> Self {
-        IsrChangeQueue(Arc::new(Shared { partitions: Mutex::default(), added: Notify::new() }))
+        IsrChangeQueue(Arc::new(SharedIsrChangeQueue { partitions: Mutex::default(), added: Notify::new() }))
     }
 }
 
@@ -35,6 +35,7 @@ impl<P> IsrChangeQueue<P> {
         let mut partitions = self.0.partitions.lock().unwrap_or_else(PoisonError::into_inner);
         partitions.entry(address).or_insert_with(|| Arc::clone(partition));
         drop(partitions);
+        // `notify_one` stores a permit, so a wake-up between the check in `take` and its wait is not lost.
         self.0.added.notify_one();
     }
 

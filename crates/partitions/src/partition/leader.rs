@@ -12,7 +12,7 @@ use storage::{Log, LogPosition};
 use wire::ErrorCode;
 
 use super::leadership::Leadership;
-use super::replication::{FollowerState, Replication, position_in};
+use super::replication::{FollowerState, ReplicationState, position_in};
 use super::{Partition, ReadEnd};
 
 impl Partition {
@@ -29,6 +29,7 @@ impl Partition {
             if is_replicated {
                 self.replicate(log, next, assignment, this, now);
             }
+            // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state ready.
             self.leadership.store(next);
         };
         // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there are no batches.
@@ -37,6 +38,7 @@ impl Partition {
         self.advance_high_watermark();
         self.call_for_fetches();
         if before != next {
+            // After the change, so that the woken requests see it.
             self.wake_all();
         }
     }
@@ -52,14 +54,14 @@ impl Partition {
     ) {
         let replication = self.replication.get_or_init(|| {
             let copy = FollowerState::new(self.may_be_committed_at_first(log));
-            Box::new(Replication::new(self.committed_before_replication(), copy))
+            Box::new(ReplicationState::new(self.committed_before_replication(), copy))
         });
-        replication.copy_state().set_in_sync(assignment.isr.contains(&this));
+        replication.follower_state().set_in_sync(assignment.isr.contains(&this));
         if !next.is_here {
             return replication.stop_leading();
         }
         if let Some(log) = log.filter(|_| next != self.leadership.load()) {
-            report_previous(log, &mut replication.copy_state());
+            report_previous(log, &mut replication.follower_state());
         }
         // A leader that gets its first followers has committed everything so far on its own.
         let epoch_start = match next == self.leadership.load() {
@@ -89,6 +91,7 @@ impl Partition {
         // An older high watermark is right, too, and the lowest one is the start of the log. It only takes longer to catch up.
         let lowest = LogPosition { offset: start, segment: start, position: 0 };
         let noted = self.dir.high_watermark(&self.reader.log_name()).ok().flatten();
+        // A crash may have left the log shorter than its checkpoint.
         let known = noted.filter(|noted| *noted > start).map(|noted| noted.min(end.offset));
         known.and_then(|known| position_in(&self.reader, known, end).ok()).unwrap_or(lowest)
     }
@@ -116,6 +119,7 @@ impl Partition {
             replication.advance(|| self.reader.visible_end(&settings.log), |leader| self.needed_in_sync(leader));
         }
         let high_watermark = self.high_watermark().offset;
+        // A transaction holds the last stable offset back until its marker is committed. Done before consumers are woken.
         self.reader.forget_ended(high_watermark);
         self.fetch_waiters.notify(high_watermark);
     }
@@ -159,6 +163,7 @@ impl Partition {
         if wants_alteration {
             self.alterations.add(self);
         }
+        // After `with_leader` has returned, because this takes the same lock.
         self.advance_high_watermark();
         replication.start_waiters.notify(fetch.log_start);
         Ok(())
@@ -172,6 +177,7 @@ impl Partition {
         let assignment = image.topic_by_id(self.topic_id()).and_then(|topic| topic.partition(self.index()));
         assignment.into_iter().for_each(|assignment| self.count_like_controllers(assignment, image));
         let may_join = |id| {
+            // Only a broker that is neither fenced nor shutting down may join the in-sync set (KIP-841).
             let broker = image.broker(id).filter(|broker| broker.is_active())?;
             // A follower in a failed log directory no longer fetches. It seems to have all records while nothing is written.
             let directory = assignment.and_then(|assignment| assignment.directory(id));
@@ -228,6 +234,7 @@ impl Partition {
             return;
         };
         self.replication.get_or_init(|| Box::new(replication.hand_over()));
+        // The result of a request in flight goes to the old partition, so this one asks again.
         self.alterations.add(self);
     }
 
@@ -313,6 +320,7 @@ impl Partition {
         let high_watermark = self.high_watermark().offset;
         let epoch_start = self.replication.get().and_then(|of| of.with_leader(|leader| leader.epoch_start()));
         match epoch_start {
+            // The previous leader may have reported a higher offset, and offsets must not go back for clients.
             Some(start) if high_watermark < start => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
             _ if end == ReadEnd::LastStable => Ok(self.last_stable().offset),
             _ => Ok(high_watermark),

@@ -17,7 +17,7 @@ pub struct Leadership {
 /// One unbroken time in which this node leads a partition, or doesn't, also across several leader epochs. While a tenure lasts, no
 /// other leader changes the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tenure(u32);
+pub struct LeadershipTenure(u32);
 
 impl Leadership {
     /// The leadership of a partition whose metadata this node doesn't know yet.
@@ -48,7 +48,7 @@ pub struct SharedLeadership(AtomicU64);
 
 impl Default for SharedLeadership {
     fn default() -> SharedLeadership {
-        SharedLeadership(AtomicU64::new(packed(Leadership::UNKNOWN.epoch, Tenure(0))))
+        SharedLeadership(AtomicU64::new(packed(Leadership::UNKNOWN.epoch, LeadershipTenure(0))))
     }
 }
 
@@ -60,24 +60,26 @@ impl SharedLeadership {
     }
 
     /// Returns the present tenure, which identifies the time since this node began or ceased to lead the partition.
-    pub fn tenure(&self) -> Tenure {
-        Tenure(self.0.load(Ordering::Acquire) as u32)
+    pub fn tenure(&self) -> LeadershipTenure {
+        LeadershipTenure(self.0.load(Ordering::Acquire) as u32)
     }
 
     /// Replaces the leadership of the partition. Calls must not overlap.
     ///
     /// Each election raises the leader epoch by one. So if the epoch rises by more, another broker may have led in between.
     pub fn store(&self, next: Leadership) {
-        let (before, Tenure(tenure)) = (self.load(), self.tenure());
+        let (before, LeadershipTenure(tenure)) = (self.load(), self.tenure());
         let changes = match (before.is_here, next.is_here) {
+            // Two steps begin a new tenure and keep the number odd.
             (true, true) if next.epoch.0 > before.epoch.0.saturating_add(1) => 2,
             (was_here, is_here) => u32::from(was_here != is_here),
         };
-        self.0.store(packed(next.epoch, Tenure(tenure.wrapping_add(changes))), Ordering::Release);
+        // One word for both, so that no reader sees the epoch of one leadership with the role of another.
+        self.0.store(packed(next.epoch, LeadershipTenure(tenure.wrapping_add(changes))), Ordering::Release);
     }
 }
 
-fn packed(epoch: LeaderEpoch, tenure: Tenure) -> u64 {
+fn packed(epoch: LeaderEpoch, tenure: LeadershipTenure) -> u64 {
     u64::from(epoch.0 as u32) << 32 | u64::from(tenure.0)
 }
 

@@ -20,6 +20,7 @@ impl Partition {
         let settings = self.settings.load();
         let noted = self.log.with(|log| log.note_written(now, set_ahead_ms))?;
         let written_before = noted.map_err(PartitionAppendError::from)?;
+        // Never beyond the high watermark: records that are not committed don't expire.
         let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
         if start > self.log_start_offset() {
             self.note_start(start)?;
@@ -55,6 +56,7 @@ impl Partition {
         let has_expired = start > self.log_start_offset();
         let mut removed = Vec::new();
         loop {
+            // The lock is released after a few segments, because their removal syncs and appends wait for it.
             let some = self.log.with(|log| log.expire_some(start, now, SEGMENTS_AT_A_TIME))??;
             if some.is_empty() {
                 break;
@@ -75,7 +77,7 @@ impl Partition {
         let _ = self.log.with(|log| {
             let high_watermark = self.high_watermark().offset;
             // After a clean stop the next process trusts the checkpoint, which may still be too low.
-            if let Some(mut copy) = self.replication.get().map(|replication| replication.copy_state())
+            if let Some(mut copy) = self.replication.get().map(|replication| replication.follower_state())
                 && copy.may_be_committed > high_watermark
                 && !copy.is_noted
             {

@@ -15,7 +15,7 @@ use storage::Log;
 use super::errors::PartitionAppendError;
 
 /// The log of a partition for appends, behind a lock. It is gone once the partition is out of service.
-pub struct GuardedLog {
+pub struct LogLock {
     /// The log of the partition; `Some` in the state `LogState::InUse` and in no other.
     log: Mutex<Option<Log>>,
     /// The state of the partition's log, as the number of a `LogState`. It changes only while `log` is locked.
@@ -50,10 +50,10 @@ pub enum RetiredLog {
     Broken,
 }
 
-impl GuardedLog {
+impl LogLock {
     /// Puts `log` behind a lock, in the state [`LogState::InUse`].
-    pub fn new(log: Log) -> GuardedLog {
-        GuardedLog { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8) }
+    pub fn new(log: Log) -> LogLock {
+        LogLock { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8) }
     }
 
     /// Returns the state of the partition's log without taking the lock.
@@ -76,6 +76,7 @@ impl GuardedLog {
     /// [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
     pub fn retire(&self, next: LogState) -> RetiredLog {
         let mut log = self.lock();
+        // Taken and marked under one lock, so that whoever finds no log also finds the reason.
         let (before, taken) = (self.state(), log.take());
         if let LogState::InUse | LogState::Broken = before {
             self.set(next);

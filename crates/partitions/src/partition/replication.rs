@@ -16,7 +16,7 @@ use super::waiters::Waiters;
 pub use follower_state::FollowerState;
 
 /// The state of a partition with several replicas: the followers' progress while this node leads, and the high watermark.
-pub struct Replication {
+pub struct ReplicationState {
     /// The followers' progress and the in-sync set; `None` while this node doesn't lead the partition. A thread that needs the lock
     /// of the log, too, takes that one first.
     leader: Mutex<Option<Leader>>,
@@ -30,10 +30,10 @@ pub struct Replication {
     pub start_waiters: Waiters,
 }
 
-impl Replication {
+impl ReplicationState {
     /// Creates the state of a partition whose records below `high_watermark` are known to be committed.
-    pub fn new(high_watermark: LogPosition, copy: FollowerState) -> Replication {
-        Replication {
+    pub fn new(high_watermark: LogPosition, copy: FollowerState) -> ReplicationState {
+        ReplicationState {
             leader: Mutex::default(),
             high_watermark: PositionCell::new(high_watermark),
             copy: Mutex::new(copy),
@@ -43,7 +43,7 @@ impl Replication {
     }
 
     /// Returns the state of this replica as a follower. The caller holds the lock of the log.
-    pub fn copy_state(&self) -> MutexGuard<'_, FollowerState> {
+    pub fn follower_state(&self) -> MutexGuard<'_, FollowerState> {
         self.copy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -57,6 +57,7 @@ impl Replication {
     pub fn lead(&self, own: BrokerId, term: Term, epoch_start: LogPosition, now: Duration) -> bool {
         let mut leader = self.lock();
         match &mut *leader {
+            // Within one epoch the followers' progress stays valid. In a new one they may have truncated their logs.
             Some(leader) if leader.leader_epoch() == term.leader_epoch => {
                 leader.update(term, now);
                 leader.wants_alteration()
@@ -70,10 +71,13 @@ impl Replication {
 
     /// Returns this state for the partition that replaces this one. The result of a change of the in-sync set that is
     /// in flight comes here, so the other one requests it again.
-    pub fn hand_over(&self) -> Replication {
+    pub fn hand_over(&self) -> ReplicationState {
         let mut leader = self.lock().take();
         leader.iter_mut().for_each(Leader::repeat_request);
-        Replication { leader: Mutex::new(leader), ..Replication::new(self.high_watermark(), *self.copy_state()) }
+        ReplicationState {
+            leader: Mutex::new(leader),
+            ..ReplicationState::new(self.high_watermark(), *self.follower_state())
+        }
     }
 
     /// Drops the followers' progress, because this node no longer leads the partition.
@@ -95,6 +99,7 @@ impl Replication {
             let Some(leader) = &mut *leader else { return };
             // The end is loaded under the lock, because a later leader may remove the end of this log.
             let next = leader.high_watermark(own_end(), min_in_sync(leader));
+            // A leader's high watermark never goes back: consumers may have read up to it.
             let is_higher = next.offset > self.high_watermark().offset;
             if is_higher {
                 self.high_watermark.store(next);
@@ -102,6 +107,7 @@ impl Replication {
             is_higher
         };
         if raised {
+            // Without the lock. Followers wait for the log end, which need not have risen, so all of them are woken.
             self.follower_waiters.notify_all();
         }
     }
@@ -112,11 +118,13 @@ impl Replication {
     /// # Errors
     /// The position of the high watermark could not be read. The old high watermark stays, which is still right.
     pub fn follow(&self, of_leader: Offset, reader: &LogReader) -> Result<(), ReadError> {
+        // Held to the end, so that this node doesn't begin to lead between the check and the store.
         let leader = self.lock();
         if leader.is_some() {
             return Ok(());
         }
         let (known, end) = (self.high_watermark(), reader.end());
+        // A new leader may know a lower high watermark than its predecessor has sent.
         let next = known.offset.max(of_leader).max(reader.log_start_offset()).min(end.offset);
         // A log that has begun anew has other segments, even if the offset is the same.
         if next != known.offset || next == end.offset {

@@ -16,7 +16,7 @@ use super::*;
 const NOW: Timestamp = Timestamp(1_000_000);
 
 /// A partition on a simulated disk, with the pool of threads that flush it, for the tests.
-struct Fixture {
+struct PartitionFixture {
     /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is dropped. The
     /// field order matters: the pool waits for that thread when it is dropped.
     held: Option<mpsc::SyncSender<()>>,
@@ -24,7 +24,7 @@ struct Fixture {
     _pool: Arc<Pool>,
 }
 
-impl std::ops::Deref for Fixture {
+impl std::ops::Deref for PartitionFixture {
     type Target = Arc<Partition>;
 
     fn deref(&self) -> &Arc<Partition> {
@@ -32,14 +32,14 @@ impl std::ops::Deref for Fixture {
     }
 }
 
-fn partition(sim: &SimDisk, topic: TopicConfig, pool: Pool) -> Fixture {
+fn partition(sim: &SimDisk, topic: TopicConfig, pool: Pool) -> PartitionFixture {
     let disk = Disk::sim(sim.clone());
     disk.create_dir_all(Path::new("/data")).unwrap();
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let log = Log::create(&dir, "t-0", Uuid([7; 16]), topic.log_config()).unwrap();
     let pool = Arc::new(pool);
     let flush_queue = FlushQueue::new(&pool, Metrics::new(host::Clock::real()), Partition::flush);
-    Fixture { held: None, partition: led_alone(0, topic, log, flush_queue), _pool: pool }
+    PartitionFixture { held: None, partition: led_alone(0, topic, log, flush_queue), _pool: pool }
 }
 
 fn flush_messages(flush_messages: i64) -> TopicConfig {
@@ -57,11 +57,11 @@ fn append(partition: &Arc<Partition>, records: usize) -> AckPoint {
 }
 
 /// Returns a partition whose only flush thread is busy until the field `held` is dropped.
-fn held_partition(sim: &SimDisk, topic: TopicConfig) -> Fixture {
+fn held_partition(sim: &SimDisk, topic: TopicConfig) -> PartitionFixture {
     let pool = Pool::new("held", 1).unwrap();
     let (release, held) = mpsc::sync_channel::<()>(1);
     pool.run(Box::new(move || _ = held.recv()));
-    Fixture { held: Some(release), ..partition(sim, topic, pool) }
+    PartitionFixture { held: Some(release), ..partition(sim, topic, pool) }
 }
 
 /// A waker that counts its wake-ups and sends a message for each.

@@ -11,7 +11,7 @@ use storage::{Enrolment, LogPosition, SequenceError, TransactionEnd};
 use super::Partition;
 use super::ack_point::AckPoint;
 use super::acknowledgement::AckWaiter;
-use super::errors::{PartitionAppendError, PartitionEndError};
+use super::errors::{MarkerAppendError, PartitionAppendError};
 use super::leadership::Leadership;
 
 impl Partition {
@@ -23,11 +23,12 @@ impl Partition {
         self: &Arc<Self>,
         end: &TransactionEnd,
         now: Timestamp,
-    ) -> Result<AckPoint, PartitionEndError> {
+    ) -> Result<AckPoint, MarkerAppendError> {
         let tenure = self.log.with(|log| {
+            // Loaded under the lock of the log, so that no marker gets an epoch that has ended.
             let Leadership { epoch, is_here } = self.leadership.load();
             if !is_here {
-                return Err(PartitionEndError::Partition(PartitionAppendError::NotLeader));
+                return Err(MarkerAppendError::Partition(PartitionAppendError::NotLeader));
             }
             log.end_transaction(end, epoch, now)?;
             Ok(self.leadership.tenure())
@@ -37,11 +38,10 @@ impl Partition {
         Ok(self.ack_point_in(tenure))
     }
 
-    /// Begins the enrolment of a producer whose next batch may be the first one of a transaction. Returns `None` if the
-    /// producer may write already. `first_sequence` is the largest sequence number with which the transaction may begin.
+    /// Begins the verification of a producer whose next batch may be the first one of a transaction (KIP-890). Returns `None` if the producer may write already. `first_sequence` is the largest sequence number with which the transaction may begin.
     ///
     /// # Errors
-    /// The producer has a newer epoch. Without a log there is no enrolment either: the append fails with an error of its own.
+    /// The producer has a newer epoch. Without a log there is no guard either: the append fails with an error of its own.
     pub fn begin_enrolment(
         &self,
         producer: ProducerId,
@@ -53,15 +53,15 @@ impl Partition {
     }
 
     /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the transaction.
-    pub fn enrol(&self, producer: ProducerId, enrolment: Enrolment) {
+    pub fn enrol(&self, producer: ProducerId, guard: Enrolment) {
         // Without a log there is nothing to write to.
-        let _ = self.log.with(|log| log.enrol(producer, enrolment));
+        let _ = self.log.with(|log| log.confirm_verification(producer, guard));
     }
 
     /// Checks that a producer may write to its transaction now.
     ///
     /// # Errors
-    /// The transaction has ended since the producer was enrolled.
+    /// The transaction has ended since it was verified.
     pub fn check_enrolled(&self, producer: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
         // Without a log, the write fails for that reason.
         self.log.with(|log| log.check_enrolled(producer, epoch)).unwrap_or(Ok(()))
@@ -89,6 +89,7 @@ impl Future for AckPointFuture {
     type Output = Result<(), PartitionAppendError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        // A waiter fires once, so each poll replaces the earlier registration.
         self.withdraw();
         // Registered before the state is read, so that a change in between wakes the task.
         self.waiter = self.partition.wake_at(&self.point, cx);

@@ -11,17 +11,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use net::wake::Wake;
 use record::Offset;
 
-use super::fetch_session_changes::SessionChanges;
+use super::fetch_session_changes::FetchSessionChanges;
 
 /// The requests that wait until one end of a partition's log rises: the high watermark, or the durable end.
 #[derive(Default)]
 pub struct Waiters {
-    wake_at: WakeAt,
+    wake_at: LowestWakeOffset,
     registered: Mutex<RegisteredWaiters>,
 }
 
 /// The lowest offset that the end of the log must pass to wake a waiter; `i64::MAX` without waiters.
-struct WakeAt(AtomicI64);
+struct LowestWakeOffset(AtomicI64);
 
 #[derive(Default)]
 struct RegisteredWaiters {
@@ -40,7 +40,7 @@ enum WakeTarget {
     /// A parked request, which `Wake` wakes.
     Request(Wake),
     /// A fetch session, and the number of the partition within it, which is added to the session's changed partitions.
-    Session(Arc<SessionChanges>, u32),
+    Session(Arc<FetchSessionChanges>, u32),
 }
 
 impl WakeTarget {
@@ -52,14 +52,13 @@ impl WakeTarget {
     }
 }
 
-/// The id of one waiter among those of its partition. A waiter is the registration of a request or fetch session that waits for
-/// the partition.
+/// The id of one waiter among those of its partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct WaiterId(u64);
 
-impl Default for WakeAt {
+impl Default for LowestWakeOffset {
     fn default() -> Self {
-        WakeAt(AtomicI64::new(i64::MAX))
+        LowestWakeOffset(AtomicI64::new(i64::MAX))
     }
 }
 
@@ -72,7 +71,7 @@ impl Waiters {
 
     /// Registers a fetch session: the partition's `number` is added to `changes` once, when the end of the log that these waiters
     /// watch passes `beyond`. The caller must read that end again after this, because it may have risen before.
-    pub fn register_session(&self, beyond: Offset, changes: &Arc<SessionChanges>, number: u32) -> WaiterId {
+    pub fn register_session(&self, beyond: Offset, changes: &Arc<FetchSessionChanges>, number: u32) -> WaiterId {
         self.add(beyond, WakeTarget::Session(Arc::clone(changes), number))
     }
 
@@ -81,7 +80,9 @@ impl Waiters {
         let id = WaiterId(registered.next_id);
         registered.next_id += 1;
         registered.waiters.insert(id, Waiter { beyond, target });
+        // Under the lock, so that `update_wake_at` can't overwrite it with a value that lacks this waiter.
         self.wake_at.0.fetch_min(beyond.0, Ordering::Relaxed);
+        // Pairs with the fence in `notify`: either the caller then reads the new end, or `notify` reads this offset.
         fence(Ordering::SeqCst);
         id
     }
@@ -94,6 +95,7 @@ impl Waiters {
 
     /// Wakes the waiters whose offset lies below `end`, the new end of the log. The caller must have published `end` before.
     pub fn notify(&self, end: Offset) {
+        // Keeps the load of `wake_at` behind the caller's store of the new end; see `add`.
         fence(Ordering::SeqCst);
         if end.0 <= self.wake_at.0.load(Ordering::Relaxed) {
             return;
@@ -103,8 +105,7 @@ impl Waiters {
         self.update_wake_at(&registered);
     }
 
-    /// Wakes all requests and fetch sessions that wait, because the partition goes out of service or its log start offset has
-    /// risen.
+    /// Wakes all requests and fetch sessions that wait, because something else than the end has changed, such as the leader or the log start offset.
     pub fn notify_all(&self) {
         let mut registered = self.lock();
         registered.waiters.drain().for_each(|(_, waiter)| waiter.target.wake());

@@ -11,13 +11,13 @@ use metrics::replica_fetchers::ReplicaFetcherCounters;
 use record::{BrokerId, Offset, Timestamp};
 
 use super::backoff::FailureSource;
+use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
-use super::outcome::{FetchOutcome, LeaderResponse};
 use crate::log_dirs::Trash;
-use crate::partition::{FetchFrom, FollowerAppendError, LeaderBounds, Partition, RemovedFiles, Truncation};
+use crate::partition::{FetchPosition, FollowerAppendError, LeaderOffsets, Partition, RemovedFiles, Truncation};
 use crate::replication_throttle::ReplicationThrottles;
 
-/// The parts of the node that following needs. All tasks that copy partitions share them.
+/// The part of the replica fetchers that applies responses to the logs. All their tasks share it.
 pub struct FollowerAppender {
     /// The id of this node.
     pub this: BrokerId,
@@ -42,10 +42,15 @@ impl FollowerAppender {
         &self.metrics.followers
     }
 
-    /// Applies `answer`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of service.
-    pub fn apply(&self, followed: &FollowedPartition, fetched: &FetchFrom, answer: LeaderResponse<'_>) -> FetchOutcome {
+    /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of service.
+    pub fn apply(
+        &self,
+        followed: &FollowedPartition,
+        fetched: &FetchPosition,
+        response: LeaderResponse<'_>,
+    ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
-        let apply = || match answer {
+        let apply = || match response {
             LeaderResponse::Records(records, bounds) => {
                 self.append(followed, &partition, fetched, (records, bounds))?;
                 Ok(FetchOutcome::Continue)
@@ -57,6 +62,7 @@ impl FollowerAppender {
             LeaderResponse::OutOfRange => Ok(FetchOutcome::OutOfRange),
             LeaderResponse::Refused(code) => Ok(FetchOutcome::refused(code)),
         };
+        // A panic under the lock of the log breaks that log only. The task goes on with its other partitions.
         let applied = catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Ok(FetchOutcome::Gone));
         applied.unwrap_or_else(|error: FollowerAppendError| FetchOutcome::after(&error))
     }
@@ -97,8 +103,8 @@ impl FollowerAppender {
         &self,
         followed: &FollowedPartition,
         partition: &Arc<Partition>,
-        fetched: &FetchFrom,
-        (records, bounds): (&[u8], LeaderBounds),
+        fetched: &FetchPosition,
+        (records, bounds): (&[u8], LeaderOffsets),
     ) -> Result<(), FollowerAppendError> {
         let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
         let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);

@@ -24,7 +24,7 @@ pub struct Backoff {
     reported_at: Option<Duration>,
 }
 
-/// The reaction to one failure.
+/// The back-off after one failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackoffDecision {
     /// The time until the next attempt.
@@ -51,6 +51,7 @@ impl Backoff {
     /// Notes a failure at `now`. `backoff` is `replica.fetch.backoff.ms`.
     pub fn note(&mut self, cause: FailureSource, now: Duration, backoff: Duration) -> BackoffDecision {
         let (first, longest, patience) = match cause {
+            // Normal just after an election, so the first pause is short and the report waits.
             FailureSource::Leader => (FIRST_PAUSE.min(backoff), backoff, PATIENCE),
             FailureSource::Response | FailureSource::Log => (backoff, LONGEST_PAUSE.max(backoff), Duration::ZERO),
         };
@@ -76,11 +77,11 @@ mod tests {
 
     /// Returns the pauses in milliseconds after failures at these times in seconds, with an exclamation mark for those that are
     /// reported.
-    fn reactions(cause: FailureSource, backoff_ms: u64, seconds: &[u64]) -> Vec<String> {
-        let mut trouble = Backoff::new(Duration::from_secs(seconds[0]));
+    fn decisions(cause: FailureSource, backoff_ms: u64, seconds: &[u64]) -> Vec<String> {
+        let mut backoff = Backoff::new(Duration::from_secs(seconds[0]));
         let mut note = |at: &u64| {
-            let reaction = trouble.note(cause, Duration::from_secs(*at), Duration::from_millis(backoff_ms));
-            format!("{}{}", reaction.pause.as_millis(), if reaction.is_reported { "!" } else { "" })
+            let decision = backoff.note(cause, Duration::from_secs(*at), Duration::from_millis(backoff_ms));
+            format!("{}{}", decision.pause.as_millis(), if decision.is_reported { "!" } else { "" })
         };
         seconds.iter().map(&mut note).collect()
     }
@@ -89,15 +90,15 @@ mod tests {
     fn a_refusal_is_repeated_soon_and_reported_when_it_lasts() {
         let seconds = [100, 100, 100, 101, 102, 104, 109, 110, 111, 409, 410];
         let expected = ["20", "40", "80", "160", "320", "640", "1000", "1000!", "1000", "1000", "1000!"];
-        assert_eq!(reactions(FailureSource::Leader, 1000, &seconds), expected);
-        assert_eq!(reactions(FailureSource::Leader, 1, &[0, 1]), ["1", "1"]);
+        assert_eq!(decisions(FailureSource::Leader, 1000, &seconds), expected);
+        assert_eq!(decisions(FailureSource::Leader, 1, &[0, 1]), ["1", "1"]);
     }
 
     #[test]
     fn invalid_records_and_failed_writes_are_reported_at_once_and_tried_seldom() {
         for cause in [FailureSource::Response, FailureSource::Log] {
-            let reactions = reactions(cause, 1000, &[0, 1, 3, 7, 15, 31, 61, 300]);
-            assert_eq!(reactions, ["1000!", "2000", "4000", "8000", "16000", "30000", "30000", "30000!"]);
+            let decisions = decisions(cause, 1000, &[0, 1, 3, 7, 15, 31, 61, 300]);
+            assert_eq!(decisions, ["1000!", "2000", "4000", "8000", "16000", "30000", "30000", "30000!"]);
         }
     }
 }

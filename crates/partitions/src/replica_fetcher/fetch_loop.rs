@@ -1,6 +1,7 @@
 //! One stream of fetches from a leader: a connection, and the partitions that are copied over it. One fetch is under way at a time.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::time::Duration;
 
 use net::outgoing::{Address, CallError, Link, LinkError, ResponseFrame};
@@ -12,9 +13,9 @@ use wire::{Api, ErrorCode, Versions};
 
 use super::appender::FollowerAppender;
 use super::backoff::{Backoff, FailureSource};
+use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
-use super::outcome::{FetchOutcome, LeaderResponse};
 use super::requests::{FetchSizes, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
 
 /// A connection to one leader, and the partitions that are copied over it.
@@ -22,17 +23,30 @@ pub struct FetchLoop {
     leader: BrokerId,
     link: Link,
     /// The partitions that are copied over the connection.
-    pub work: FetchStates,
+    pub states: FetchStates,
     /// The failures in a row of whole fetches.
-    trouble: Option<Backoff>,
+    backoff: Option<Backoff>,
 }
 
 /// The part of the cluster metadata that a fetch needs.
-pub struct LeaderRoute {
+pub struct FetchTarget {
     /// The addresses of the leader; empty if the metadata has none.
     pub addresses: Vec<Address>,
     /// The epoch of this node's registration; -1 if it isn't registered.
     pub own_epoch: i64,
+}
+
+/// The failure of a whole fetch, which pauses all partitions of its connection.
+#[derive(Debug)]
+pub struct FetchFailure {
+    cause: FailureSource,
+    reason: String,
+}
+
+impl FetchFailure {
+    fn new(cause: FailureSource, reason: impl Display) -> FetchFailure {
+        FetchFailure { cause, reason: reason.to_string() }
+    }
 }
 
 /// The longest time for which all partitions wait until the records of some are on disk. Those with a slower disk are left behind.
@@ -41,32 +55,34 @@ const SYNC_PATIENCE: Duration = Duration::from_millis(100);
 const TOPIC_IDS_FROM: i16 = 13;
 
 impl FetchLoop {
-    /// Creates a lane without partitions. `link` is the connection to `leader`.
-    pub fn new(leader: BrokerId, link: Link, work: FetchStates) -> FetchLoop {
-        FetchLoop { leader, link, work, trouble: None }
+    /// Creates a fetch loop. `link` is the connection to `leader`.
+    pub fn new(leader: BrokerId, link: Link, states: FetchStates) -> FetchLoop {
+        FetchLoop { leader, link, states, backoff: None }
     }
 
     /// Sends `fetch` to the leader, applies the response to the logs, and waits until the next fetch may leave. After a failure it
     /// pauses.
     ///
     /// A caller that stops waiting loses no partition: the next fetch continues where the logs end.
-    pub async fn fetch(&mut self, fetch: NextFetch, copier: &FollowerAppender, route: LeaderRoute) {
-        copier.counters().fetched();
-        let response = self.exchange(&fetch, copier, route).await;
-        let applied = response.map_err(|error| (FailureSource::Leader, error.to_string())).and_then(|frame| {
+    pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender, target: FetchTarget) {
+        appender.counters().fetched();
+        let response = self.exchange(&fetch, appender, target).await;
+        let applied = response.map_err(|error| FetchFailure::new(FailureSource::Leader, error)).and_then(|frame| {
             let response: FetchResponse<'_> =
-                frame.read().map_err(|error| (FailureSource::Response, error.to_string()))?;
-            apply(&mut self.work, &response, copier)
+                frame.read().map_err(|error| FetchFailure::new(FailureSource::Response, error))?;
+            apply(&mut self.states, &response, appender)
         });
         match applied {
             Ok(out_of_range) => {
-                self.trouble = None;
-                self.realign(out_of_range, copier).await;
+                self.backoff = None;
+                self.realign(out_of_range, appender).await;
+                // The next fetch acknowledges the new records, so it waits for their flush.
                 self.wait_for_disk().await;
             }
-            Err((cause, reason)) => {
-                self.work.failed();
-                self.pause(cause, &reason, copier).await;
+            Err(FetchFailure { cause, reason }) => {
+                // The leader may or may not have advanced the session, so the next fetch opens a new one.
+                self.states.failed();
+                self.pause(cause, &reason, appender).await;
             }
         }
     }
@@ -74,19 +90,20 @@ impl FetchLoop {
     async fn exchange(
         &self,
         fetch: &NextFetch,
-        copier: &FollowerAppender,
-        route: LeaderRoute,
+        appender: &FollowerAppender,
+        target: FetchTarget,
     ) -> Result<ResponseFrame, LinkError> {
-        self.link.set_addresses(route.addresses);
-        let settings = &copier.settings;
+        self.link.set_addresses(target.addresses);
+        let settings = &appender.settings;
         let sizes = FetchSizes {
             min: settings.min_bytes,
             max: settings.response_max_bytes,
             partition_max: settings.partition_max_bytes,
         };
-        let request = fetch_request(fetch, (copier.this, route.own_epoch), sizes);
+        let request = fetch_request(fetch, (appender.this, target.own_epoch), sizes);
         let connection = self.link.connection().await?;
         let version = connection.version_of::<FetchRequest<'_>>(i16::MAX)?;
+        // The request has topic ids only, which an older version can't carry.
         if version < TOPIC_IDS_FROM {
             let ours = Versions { min: TOPIC_IDS_FROM, max: FetchRequest::VERSIONS.max };
             let (address, api) = (connection.address().clone(), FetchRequest::API_KEY);
@@ -96,19 +113,19 @@ impl FetchLoop {
     }
 
     /// Brings partitions that the leader has refused because of their offset into the range of the leader's log.
-    async fn realign(&mut self, partitions: Vec<FollowedPartition>, copier: &FollowerAppender) {
+    async fn realign(&mut self, partitions: Vec<FollowedPartition>, appender: &FollowerAppender) {
         if partitions.is_empty() {
             return;
         }
-        let starts = self.offsets(&partitions, LOG_START, copier).await;
-        let ends = self.offsets(&partitions, LOG_END, copier).await;
+        let starts = self.offsets(&partitions, LOG_START, appender).await;
+        let ends = self.offsets(&partitions, LOG_END, appender).await;
         for followed in &partitions {
             let key = followed.key;
             let outcome = match (offset_of(&starts, &key), offset_of(&ends, &key)) {
-                (Ok(start), Ok(end)) => copier.realign(followed, start, end),
+                (Ok(start), Ok(end)) => appender.realign(followed, start, end),
                 (Err(failed), _) | (_, Err(failed)) => failed,
             };
-            self.work.note(key, outcome, copier, copier.clock().monotonic());
+            self.states.note(key, outcome, appender, appender.clock().monotonic());
         }
     }
 
@@ -116,65 +133,67 @@ impl FetchLoop {
         &self,
         of: &[FollowedPartition],
         timestamp: i64,
-        copier: &FollowerAppender,
+        appender: &FollowerAppender,
     ) -> Result<ListedOffsets, LinkError> {
-        let response = self.link.call(&offsets_request(of, copier.this, timestamp)).await?;
+        let response = self.link.call(&offsets_request(of, appender.this, timestamp)).await?;
         Ok(offsets_in(&response.read::<ListOffsetsResponse<'_>>()?, of))
     }
 
     /// Waits until the leader may learn of all new records, because they are on disk where an acknowledgement guarantees that.
     async fn wait_for_disk(&self) {
-        let partitions = self.work.unsafe_partitions();
+        let partitions = self.states.unsafe_partitions();
         let all_safe = async {
             // The flushes run side by side, so it doesn't matter which one is awaited first.
             for partition in &partitions {
                 partition.safe_copies().await;
             }
         };
-        // After the time-out, the slow ones rest.
+        // After the time-out, the slow partitions rest, and the others go on.
         let _ = timeout(SYNC_PATIENCE, all_safe).await;
     }
 
-    async fn pause(&mut self, cause: FailureSource, reason: &str, copier: &FollowerAppender) {
-        copier.counters().failed();
-        let now = copier.clock().monotonic();
-        let reaction = self.trouble.get_or_insert_with(|| Backoff::new(now)).note(cause, now, copier.settings.backoff);
-        if reaction.is_reported {
+    async fn pause(&mut self, cause: FailureSource, reason: &str, appender: &FollowerAppender) {
+        appender.counters().failed();
+        let now = appender.clock().monotonic();
+        let decision =
+            self.backoff.get_or_insert_with(|| Backoff::new(now)).note(cause, now, appender.settings.backoff);
+        if decision.is_reported {
             tracing::error!(
                 leader = self.leader.0,
                 reason,
                 "the replicas of partitions that another broker leads cannot be copied from it; the broker tries again"
             );
         }
-        sleep(reaction.pause).await;
+        sleep(decision.pause).await;
     }
 }
 
 /// Applies the leader's response to the logs of this node. Returns the partitions whose offset the leader has refused as out of range. The
 /// next fetch needs the first and the last offset of the leader's log for them.
 pub fn apply(
-    work: &mut FetchStates,
+    states: &mut FetchStates,
     response: &FetchResponse<'_>,
-    copier: &FollowerAppender,
-) -> Result<Vec<FollowedPartition>, (FailureSource, String)> {
+    appender: &FollowerAppender,
+) -> Result<Vec<FollowedPartition>, FetchFailure> {
     let code = response.error_code;
-    work.responded(code, response.session_id);
+    states.responded(code, response.session_id);
     if code != ErrorCode::NONE {
         // The leader has lost the session, because it has restarted or has too many.
-        return Err((FailureSource::Leader, format!("it responds {code}")));
+        return Err(FetchFailure::new(FailureSource::Leader, format_args!("it responds {code}")));
     }
     let mut out_of_range = Vec::new();
     for topic in &response.responses {
         for data in &topic.partitions {
             let key = (topic.topic_id, PartitionIndex(data.partition_index));
-            let (Some(followed), Some(fetched)) = (work.partition(&key), work.fetched(&key)) else {
+            // A partition that has left the session meanwhile has no position that the records could continue.
+            let (Some(followed), Some(fetched)) = (states.partition(&key), states.fetched(&key)) else {
                 continue;
             };
-            let outcome = copier.apply(followed, &fetched, LeaderResponse::of(&data));
+            let outcome = appender.apply(followed, &fetched, LeaderResponse::of(&data));
             if outcome == FetchOutcome::OutOfRange {
                 out_of_range.push(followed.clone());
             }
-            work.note(key, outcome, copier, copier.clock().monotonic());
+            states.note(key, outcome, appender, appender.clock().monotonic());
         }
     }
     Ok(out_of_range)

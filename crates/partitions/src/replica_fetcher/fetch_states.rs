@@ -21,10 +21,10 @@ use wire::ErrorCode;
 
 use super::appender::FollowerAppender;
 use super::backoff::{Backoff, FailureSource};
+use super::fetch_outcome::FetchOutcome;
 use super::followed_partition::{FollowedPartition, PartitionKey};
-use super::outcome::FetchOutcome;
 use super::session::FollowerSession;
-use crate::partition::{FetchFrom, Partition};
+use crate::partition::{FetchPosition, Partition};
 
 /// The partitions that are copied from one leader.
 pub struct FetchStates {
@@ -33,7 +33,7 @@ pub struct FetchStates {
     broker_epoch: i64,
     partitions: BTreeMap<PartitionKey, PartitionFetchState>,
     /// The partitions that the leader has in the fetch session, with the position that it knows.
-    known: BTreeMap<PartitionKey, FetchFrom>,
+    known: BTreeMap<PartitionKey, FetchPosition>,
     /// The partitions whose position the leader may not know.
     changed: BTreeSet<PartitionKey>,
     /// The partitions that are not fetched before a time on the monotonic clock.
@@ -47,7 +47,7 @@ struct PartitionFetchState {
     followed: FollowedPartition,
     /// The time until which the partition isn't fetched; `None` if it doesn't rest.
     rests_until: Option<Duration>,
-    trouble: Option<Backoff>,
+    backoff: Option<Backoff>,
     stalled: Option<StalledPartitionGuard>,
 }
 
@@ -57,7 +57,7 @@ pub struct NextFetch {
     /// The fetch session, with the number of this fetch in it.
     pub session: FollowerSession,
     /// The partitions that are new for the leader or have another position, with the high watermarks that this node knows.
-    pub named: Vec<(PartitionKey, FetchFrom, Offset)>,
+    pub named: Vec<(PartitionKey, FetchPosition, Offset)>,
     /// The partitions that the leader removes from the session.
     pub forgotten: Vec<PartitionKey>,
     /// The longest time that the leader waits for records.
@@ -78,7 +78,7 @@ pub enum NextStep {
 /// The state of a partition just before a fetch.
 enum FetchReadiness {
     /// The partition continues at this position, with the high watermark that the leader gets to know.
-    Ready(FetchFrom, Offset),
+    Ready(FetchPosition, Offset),
     Rests(Duration),
     /// Another leader, or none, has the partition now, or its log is out of service.
     Gone,
@@ -110,7 +110,7 @@ impl FetchStates {
             self.wake(&key);
             self.changed.insert(key);
             self.partitions
-                .insert(key, PartitionFetchState { followed, rests_until: None, trouble: None, stalled: None });
+                .insert(key, PartitionFetchState { followed, rests_until: None, backoff: None, stalled: None });
         }
     }
 
@@ -134,7 +134,7 @@ impl FetchStates {
     }
 
     /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
-    pub fn fetched(&self, key: &PartitionKey) -> Option<FetchFrom> {
+    pub fn fetched(&self, key: &PartitionKey) -> Option<FetchPosition> {
         self.known.get(key).copied()
     }
 
@@ -145,19 +145,20 @@ impl FetchStates {
     }
 
     /// Returns the next step at `now`. A fetch counts as sent: call [`FetchStates::responded`] or [`FetchStates::failed`] after it.
-    pub fn next(&mut self, copier: &FollowerAppender, now: Duration) -> NextStep {
+    pub fn next(&mut self, appender: &FollowerAppender, now: Duration) -> NextStep {
         while let Some(&(_, key)) = self.resting.first().filter(|(until, _)| *until <= now) {
             self.wake(&key);
             self.changed.insert(key);
         }
         if self.session.names_all() {
+            // A fetch that opens a session, or has none, names every partition again.
             (self.known, self.leaving) = Default::default();
             let awake = self.partitions.iter().filter(|(_, copied)| copied.rests_until.is_none());
             self.changed = awake.map(|(key, _)| *key).collect();
         }
         let mut named = Vec::new();
         for key in std::mem::take(&mut self.changed) {
-            match self.readiness(&key, copier, now) {
+            match self.readiness(&key, appender, now) {
                 FetchReadiness::Ready(from, _) if self.known.get(&key) == Some(&from) => {}
                 FetchReadiness::Ready(from, high_watermark) => {
                     self.known.insert(key, from);
@@ -171,9 +172,10 @@ impl FetchStates {
         if self.known.is_empty() && self.leaving.is_empty() {
             return self.resting.first().map_or(NextStep::Nothing, |(until, _)| NextStep::Wait(*until));
         }
+        // The leader must respond by then, or a resting partition would wait longer than its pause.
         let until_rested = self.resting.first().map_or(Duration::MAX, |(until, _)| until.saturating_sub(now));
         // Without partitions the fetch only closes the session.
-        let longest = if self.known.is_empty() { Duration::ZERO } else { copier.settings.max_wait };
+        let longest = if self.known.is_empty() { Duration::ZERO } else { appender.settings.max_wait };
         NextStep::Fetch(NextFetch {
             session: self.session,
             named,
@@ -193,24 +195,24 @@ impl FetchStates {
     }
 
     /// Notes the outcome of a response for one partition at `now`.
-    pub fn note(&mut self, key: PartitionKey, outcome: FetchOutcome, copier: &FollowerAppender, now: Duration) {
+    pub fn note(&mut self, key: PartitionKey, outcome: FetchOutcome, appender: &FollowerAppender, now: Duration) {
         let Some(copied) = self.partitions.get_mut(&key) else { return };
         match outcome {
             FetchOutcome::Continue => {
-                copied.end_trouble();
+                copied.end_backoff();
                 self.changed.insert(key);
             }
             // The caller looks up the range of the leader's log, and notes the outcome of that.
             FetchOutcome::OutOfRange => {}
             FetchOutcome::Gone => self.remove(&key),
             FetchOutcome::Failed(cause, reason) => {
-                let pause = copied.begin_pause(cause, &reason, copier, now);
+                let pause = copied.begin_pause(cause, &reason, appender, now);
                 self.rest(key, now + pause);
             }
         }
     }
 
-    fn readiness(&self, key: &PartitionKey, copier: &FollowerAppender, now: Duration) -> FetchReadiness {
+    fn readiness(&self, key: &PartitionKey, appender: &FollowerAppender, now: Duration) -> FetchReadiness {
         let Some(followed) = self.partition(key) else { return FetchReadiness::Gone };
         let Some(partition) = followed.partition() else { return FetchReadiness::Gone };
         let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
@@ -219,12 +221,13 @@ impl FetchStates {
         if partition.dir().failed() {
             return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
         }
+        // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is promised.
         if !partition.flush_copies() {
             return FetchReadiness::Rests(now + SYNC_PAUSE);
         }
         // A follower that has all records isn't throttled, or it would fall out of sync.
-        let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(copier.this);
-        if let Some(pause) = copier.throttles.follower.pause(now).filter(|_| may_be_throttled) {
+        let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
+        if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
             return FetchReadiness::Rests(now + pause);
         }
         // The leader responds at once if it has a higher high watermark. Without a session it would do so again and again, because a
@@ -235,6 +238,7 @@ impl FetchStates {
 
     /// Stops fetching a partition until `until`.
     fn rest(&mut self, key: PartitionKey, until: Duration) {
+        // Out of the session, or the leader would keep sending its records or its error.
         self.forget(&key);
         self.wake(&key);
         if let Some(copied) = self.partitions.get_mut(&key) {
@@ -270,12 +274,12 @@ impl PartitionFetchState {
         &mut self,
         cause: FailureSource,
         reason: &str,
-        copier: &FollowerAppender,
+        appender: &FollowerAppender,
         now: Duration,
     ) -> Duration {
-        let trouble = self.trouble.get_or_insert_with(|| Backoff::new(now));
-        let reaction = trouble.note(cause, now, copier.settings.backoff);
-        if reaction.is_reported {
+        let backoff = self.backoff.get_or_insert_with(|| Backoff::new(now));
+        let decision = backoff.note(cause, now, appender.settings.backoff);
+        if decision.is_reported {
             tracing::error!(
                 topic = &*self.followed.topic,
                 partition = self.followed.key.1.0,
@@ -283,13 +287,13 @@ impl PartitionFetchState {
                 reason,
                 "a replica cannot be copied from its leader; the broker tries again"
             );
-            self.stalled.get_or_insert_with(|| StalledPartitionGuard::new(copier.counters()));
+            self.stalled.get_or_insert_with(|| StalledPartitionGuard::new(appender.counters()));
         }
-        reaction.pause
+        decision.pause
     }
 
-    fn end_trouble(&mut self) {
-        if self.trouble.take().is_some_and(|trouble| trouble.was_reported()) {
+    fn end_backoff(&mut self) {
+        if self.backoff.take().is_some_and(|backoff| backoff.was_reported()) {
             self.stalled = None;
             tracing::info!(
                 topic = &*self.followed.topic,

@@ -29,7 +29,9 @@ impl FollowerSession {
     pub fn after(self, error: ErrorCode, id: i32) -> FollowerSession {
         match error {
             _ if self.epoch == FINAL_EPOCH => FollowerSession::NONE,
+            // The leader had no room for a session, or has closed an empty one.
             ErrorCode::NONE if id == 0 => FollowerSession::NEW,
+            // After the largest epoch comes 1, because 0 opens a session and -1 closes it.
             ErrorCode::NONE => FollowerSession { id, epoch: self.epoch.checked_add(1).unwrap_or(1) },
             ErrorCode::FETCH_SESSION_ID_NOT_FOUND => FollowerSession::NEW,
             _ => self.after_failure(),
@@ -41,6 +43,7 @@ impl FollowerSession {
         if self.epoch == FINAL_EPOCH {
             FollowerSession::NONE
         } else {
+            // The id stays, so that the leader frees the old session.
             FollowerSession { id: self.id, epoch: INITIAL_EPOCH }
         }
     }

@@ -13,7 +13,7 @@ use storage::{LastStop, Log, LogDir, Outcomes, ReadOptions};
 
 use super::ReplicaFetchers;
 use super::appender::FollowerAppender;
-use super::task::FetcherContext;
+use super::fetcher_task::FetcherContext;
 use crate::hosting::ReplicationParts;
 use crate::log_dirs::Trash;
 use crate::partition::testing::{THIS, assignment, follow, lead_alone, without_role};
@@ -28,13 +28,13 @@ pub const OTHER: i32 = THIS + 1;
 const TOPIC: Uuid = Uuid([7; 16]);
 
 /// A replica of a partition, with the pool that flushes it. The pool runs its work at once.
-pub struct Replica {
+pub struct TestReplica {
     /// The partition with the log of this replica.
     pub partition: Arc<Partition>,
     _pool: Arc<Pool>,
 }
 
-impl std::ops::Deref for Replica {
+impl std::ops::Deref for TestReplica {
     type Target = Arc<Partition>;
 
     fn deref(&self) -> &Arc<Partition> {
@@ -42,30 +42,30 @@ impl std::ops::Deref for Replica {
     }
 }
 
-impl Replica {
+impl TestReplica {
     /// Creates an empty replica of partition 0 on `sim`, whose flushes run on `pool`.
-    pub fn new(sim: &SimDisk, topic: TopicConfig, pool: Pool) -> Replica {
-        Replica::of(PartitionIndex(0), sim, topic, pool)
+    pub fn new(sim: &SimDisk, topic: TopicConfig, pool: Pool) -> TestReplica {
+        TestReplica::of(PartitionIndex(0), sim, topic, pool)
     }
 
     /// Creates an empty replica of the partition `index`.
-    pub fn of(index: PartitionIndex, sim: &SimDisk, topic: TopicConfig, pool: Pool) -> Replica {
+    pub fn of(index: PartitionIndex, sim: &SimDisk, topic: TopicConfig, pool: Pool) -> TestReplica {
         Disk::sim(sim.clone()).create_dir_all(Path::new("/data")).expect("the disk is simulated");
         let name = format!("t-{}", index.0);
         let log = Log::create(&log_dir(sim), &name, TOPIC, topic.log_config()).expect("the disk is empty");
-        Replica::with(log, index, topic, pool)
+        TestReplica::with(log, index, topic, pool)
     }
 
     /// Opens the replica of partition 0 on `sim` again, after a stop of which nothing is known.
-    pub fn reopened(sim: &SimDisk) -> Replica {
+    pub fn reopened(sim: &SimDisk) -> TestReplica {
         let topic = TopicConfig::default();
         let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), LastStop::Unknown).expect("the disk works");
-        Replica::with(log, PartitionIndex(0), topic, Pool::inline())
+        TestReplica::with(log, PartitionIndex(0), topic, Pool::inline())
     }
 
     /// Stops this replica of partition 0 on `sim`, cleanly or by the death of its process, and opens it again as a
     /// follower in `epoch`.
-    pub fn restarted(self, sim: &SimDisk, stop: LastStop, epoch: i32) -> Replica {
+    pub fn restarted(self, sim: &SimDisk, stop: LastStop, epoch: i32) -> TestReplica {
         if stop == LastStop::Clean {
             self.note_high_watermark();
             let RetiredLog::Log(log) = self.retire() else { panic!("the replica is in service") };
@@ -76,30 +76,30 @@ impl Replica {
         let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), stop).expect("the disk works");
         let pool = Arc::new(Pool::inline());
         let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
-        let replica = Replica { partition: without_role(topic, log, flush_queue), _pool: pool };
+        let replica = TestReplica { partition: without_role(topic, log, flush_queue), _pool: pool };
         replica.follow(epoch);
         replica
     }
 
-    fn with(log: Log, index: PartitionIndex, topic: TopicConfig, pool: Pool) -> Replica {
+    fn with(log: Log, index: PartitionIndex, topic: TopicConfig, pool: Pool) -> TestReplica {
         let pool = Arc::new(pool);
         let flush_queue = FlushQueue::new(&pool, Metrics::new(Clock::real()), Partition::flush);
         let (settings, alterations) = (TopicSettings::new(topic), IsrChangeQueue::default());
         let partition = Arc::new(Partition::new(index, TOPIC, settings, log, flush_queue, alterations));
         lead_alone(&partition, 0);
-        Replica { partition, _pool: pool }
+        TestReplica { partition, _pool: pool }
     }
 
     /// Creates an empty replica that follows the other broker in `epoch`.
-    pub fn following(epoch: i32) -> Replica {
-        let replica = Replica::new(&SimDisk::new(), TopicConfig::default(), Pool::inline());
+    pub fn following(epoch: i32) -> TestReplica {
+        let replica = TestReplica::new(&SimDisk::new(), TopicConfig::default(), Pool::inline());
         replica.follow(epoch);
         replica
     }
 
     /// Creates a leader whose log has a batch with two records for each of `epochs`.
-    pub fn leading(epochs: &[i32]) -> Replica {
-        let replica = Replica::new(&SimDisk::new(), TopicConfig::default(), Pool::inline());
+    pub fn leading(epochs: &[i32]) -> TestReplica {
+        let replica = TestReplica::new(&SimDisk::new(), TopicConfig::default(), Pool::inline());
         replica.append_in(epochs);
         replica
     }
@@ -150,7 +150,7 @@ fn log_dir(sim: &SimDisk) -> Arc<LogDir> {
 }
 
 /// Returns the part that applies responses to logs, with a clock that stands still.
-pub fn copier(settings: Replication, clock: &SimClock) -> FollowerAppender {
+pub fn appender(settings: Replication, clock: &SimClock) -> FollowerAppender {
     let disk = Disk::sim(SimDisk::new());
     FollowerAppender {
         this: BrokerId(THIS),
@@ -172,14 +172,14 @@ pub fn replication_parts(trash: Trash) -> ReplicationParts {
         protection: Protection::default(),
     };
     let backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(1) };
-    let surroundings = FetcherContext {
-        copier: FollowerAppender { trash, ..copier(Replication::default(), &SimClock::at(0)) },
+    let context = FetcherContext {
+        copier: FollowerAppender { trash, ..appender(Replication::default(), &SimClock::at(0)) },
         published: Arc::default(),
         listener: "PLAINTEXT".to_owned(),
         link: LinkOptions { connect, greeting: None, backoff, requests_max: 1 },
     };
     ReplicationParts {
-        followers: ReplicaFetchers::new(surroundings),
+        followers: ReplicaFetchers::new(context),
         alterations: IsrChangeQueue::default(),
         throttles: Arc::new(ReplicationThrottles::default()),
         rates: ThrottledRates::default(),

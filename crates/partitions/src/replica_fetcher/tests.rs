@@ -7,12 +7,12 @@ use storage::ReadMode;
 use wire::messages::fetch::FetchPartition;
 use wire::{ErrorCode, Records};
 
+use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch, NextStep};
 use super::followed_partition::PartitionKey;
-use super::outcome::{FetchOutcome, LeaderResponse};
 use super::requests::{FetchSizes, fetch_request};
 use super::session::FollowerSession;
-use super::testing::{OTHER, Replica, copier};
+use super::testing::{OTHER, TestReplica, appender};
 use super::*;
 use crate::fetch::{AttemptOptions, FetchClient, FollowerBroker, LeaderSide, PartitionRead, PartitionRequest};
 use crate::partition::testing::THIS;
@@ -29,20 +29,24 @@ fn ms(ms: u64) -> Duration {
 }
 
 /// Returns an empty replica of the partition `index` that follows the other broker in epoch 1.
-fn follower(index: i32, topic: TopicConfig) -> Replica {
-    let replica = Replica::of(PartitionIndex(index), &SimDisk::new(), topic, Pool::inline());
+fn follower(index: i32, topic: TopicConfig) -> TestReplica {
+    let replica = TestReplica::of(PartitionIndex(index), &SimDisk::new(), topic, Pool::inline());
     replica.follow(1);
     replica
 }
 
-fn followed(replica: &Replica) -> FollowedPartition {
+fn followed(replica: &TestReplica) -> FollowedPartition {
     FollowedPartition::new(&"t".into(), replica, BrokerId(OTHER), replica.leader_epoch())
 }
 
 /// Returns the next fetch, in short: the session, the numbers of the named and of the forgotten partitions, and the wait in
 /// milliseconds.
-fn next(work: &mut FetchStates, copier: &FollowerAppender, now: Duration) -> ((i32, i32), Vec<i32>, Vec<i32>, u128) {
-    match work.next(copier, now) {
+fn next(
+    states: &mut FetchStates,
+    appender: &FollowerAppender,
+    now: Duration,
+) -> ((i32, i32), Vec<i32>, Vec<i32>, u128) {
+    match states.next(appender, now) {
         NextStep::Fetch(NextFetch { session, named, forgotten, max_wait }) => (
             (session.id, session.epoch),
             named.iter().map(|((_, index), ..)| index.0).collect(),
@@ -55,93 +59,97 @@ fn next(work: &mut FetchStates, copier: &FollowerAppender, now: Duration) -> ((i
 
 #[test]
 fn a_fetch_names_only_partitions_that_have_changed() {
-    let copier = copier(Replication::default(), &SimClock::at(0));
+    let appender = appender(Replication::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
-    let mut work = FetchStates::new(FollowerSession::NEW);
-    assert_eq!(work.next(&copier, START), NextStep::Nothing);
-    work.add(replicas.iter().map(followed));
-    assert_eq!(next(&mut work, &copier, START), ((0, 0), vec![0, 1], vec![], 500));
-    work.responded(ErrorCode::NONE, 7);
-    work.note(key(0), FetchOutcome::Continue, &copier, START);
-    assert_eq!(next(&mut work, &copier, START), ((7, 1), vec![], vec![], 500), "nothing was copied");
-    work.responded(ErrorCode::NONE, 7);
+    let mut states = FetchStates::new(FollowerSession::NEW);
+    assert_eq!(states.next(&appender, START), NextStep::Nothing);
+    states.add(replicas.iter().map(followed));
+    assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0, 1], vec![], 500));
+    states.responded(ErrorCode::NONE, 7);
+    states.note(key(0), FetchOutcome::Continue, &appender, START);
+    assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![], 500), "nothing was copied");
+    states.responded(ErrorCode::NONE, 7);
     replicas[1].realign(LeaderEpoch(1), Offset(5), Offset(5)).unwrap();
-    work.note(key(1), FetchOutcome::Continue, &copier, START);
-    assert_eq!(next(&mut work, &copier, START), ((7, 2), vec![1], vec![], 500));
-    work.failed();
-    assert_eq!(next(&mut work, &copier, START), ((7, 0), vec![0, 1], vec![], 500), "the leader may have forgotten all");
+    states.note(key(1), FetchOutcome::Continue, &appender, START);
+    assert_eq!(next(&mut states, &appender, START), ((7, 2), vec![1], vec![], 500));
+    states.failed();
+    assert_eq!(
+        next(&mut states, &appender, START),
+        ((7, 0), vec![0, 1], vec![], 500),
+        "the leader may have forgotten all"
+    );
 }
 
 #[test]
 fn a_broker_that_has_registered_again_names_all_partitions() {
-    let copier = copier(Replication::default(), &SimClock::at(0));
+    let appender = appender(Replication::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
-    let mut work = FetchStates::new(FollowerSession::NEW);
-    work.add([followed(&replica)]);
+    let mut states = FetchStates::new(FollowerSession::NEW);
+    states.add([followed(&replica)]);
     for (broker_epoch, session, named) in [(5, (0, 0), vec![0]), (5, (7, 1), vec![]), (6, (7, 0), vec![0])] {
-        work.registered(broker_epoch);
-        assert_eq!(next(&mut work, &copier, START), (session, named, vec![], 500), "{broker_epoch}");
-        work.responded(ErrorCode::NONE, 7);
+        states.registered(broker_epoch);
+        assert_eq!(next(&mut states, &appender, START), (session, named, vec![], 500), "{broker_epoch}");
+        states.responded(ErrorCode::NONE, 7);
     }
 }
 
 #[test]
 fn a_partition_that_fails_rests_while_others_go_on() {
-    let copier = copier(Replication::default(), &SimClock::at(0));
+    let appender = appender(Replication::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
-    let mut work = FetchStates::new(FollowerSession::NEW);
-    work.add(replicas.iter().map(followed));
-    next(&mut work, &copier, START);
-    work.responded(ErrorCode::NONE, 7);
+    let mut states = FetchStates::new(FollowerSession::NEW);
+    states.add(replicas.iter().map(followed));
+    next(&mut states, &appender, START);
+    states.responded(ErrorCode::NONE, 7);
     let refused = || FetchOutcome::refused(ErrorCode::UNKNOWN_LEADER_EPOCH);
-    work.note(key(1), refused(), &copier, START);
+    states.note(key(1), refused(), &appender, START);
     // The fetch ends when the pause is over.
-    assert_eq!(next(&mut work, &copier, START), ((7, 1), vec![], vec![1], 20));
-    work.responded(ErrorCode::NONE, 7);
-    assert_eq!(next(&mut work, &copier, ms(20)), ((7, 2), vec![1], vec![], 500));
-    work.responded(ErrorCode::NONE, 7);
-    work.note(key(0), refused(), &copier, ms(20));
-    work.note(key(1), refused(), &copier, ms(20));
-    assert_eq!(next(&mut work, &copier, ms(20)), ((7, 3), vec![], vec![0, 1], 0), "this closes the session");
-    work.responded(ErrorCode::NONE, 0);
-    assert_eq!(work.next(&copier, ms(20)), NextStep::Wait(ms(40)));
+    assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![1], 20));
+    states.responded(ErrorCode::NONE, 7);
+    assert_eq!(next(&mut states, &appender, ms(20)), ((7, 2), vec![1], vec![], 500));
+    states.responded(ErrorCode::NONE, 7);
+    states.note(key(0), refused(), &appender, ms(20));
+    states.note(key(1), refused(), &appender, ms(20));
+    assert_eq!(next(&mut states, &appender, ms(20)), ((7, 3), vec![], vec![0, 1], 0), "this closes the session");
+    states.responded(ErrorCode::NONE, 0);
+    assert_eq!(states.next(&appender, ms(20)), NextStep::Wait(ms(40)));
 }
 
 #[test]
 fn a_partition_with_another_leader_leaves_without_a_message() {
-    let copier = copier(Replication::default(), &SimClock::at(0));
+    let appender = appender(Replication::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
-    let mut work = FetchStates::new(FollowerSession::NEW);
-    work.add([followed(&replica)]);
-    next(&mut work, &copier, START);
-    work.responded(ErrorCode::NONE, 7);
+    let mut states = FetchStates::new(FollowerSession::NEW);
+    states.add([followed(&replica)]);
+    next(&mut states, &appender, START);
+    states.responded(ErrorCode::NONE, 7);
     replica.follow(2);
-    work.note(key(0), FetchOutcome::refused(ErrorCode::NOT_LEADER_OR_FOLLOWER), &copier, START);
-    assert_eq!(next(&mut work, &copier, START), ((7, 1), vec![], vec![0], 0));
-    work.responded(ErrorCode::NONE, 0);
-    assert_eq!(work.next(&copier, ms(20)), NextStep::Nothing);
+    states.note(key(0), FetchOutcome::refused(ErrorCode::NOT_LEADER_OR_FOLLOWER), &appender, START);
+    assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![0], 0));
+    states.responded(ErrorCode::NONE, 0);
+    assert_eq!(states.next(&appender, ms(20)), NextStep::Nothing);
     // The same leader was elected again.
-    work.add([followed(&replica)]);
-    assert_eq!(next(&mut work, &copier, ms(20)), ((0, 0), vec![0], vec![], 500));
+    states.add([followed(&replica)]);
+    assert_eq!(next(&mut states, &appender, ms(20)), ((0, 0), vec![0], vec![], 500));
 }
 
 #[test]
 fn a_throttled_replica_waits_unless_it_has_all_records() {
-    let copier = copier(Replication::default(), &SimClock::at(0));
+    let appender = appender(Replication::default(), &SimClock::at(0));
     let topic = TopicConfig { throttled_followers: ThrottledReplicas::All, ..TopicConfig::default() };
     let replica = follower(0, topic);
-    copier.throttles.set_rates(ThrottledRates { follower: 1000, ..ThrottledRates::default() });
-    copier.throttles.follower.spend(300, START);
-    let mut work = FetchStates::new(FollowerSession::NEW);
-    work.add([followed(&replica)]);
-    assert_eq!(work.next(&copier, START), NextStep::Wait(ms(300)));
+    appender.throttles.set_rates(ThrottledRates { follower: 1000, ..ThrottledRates::default() });
+    appender.throttles.follower.spend(300, START);
+    let mut states = FetchStates::new(FollowerSession::NEW);
+    states.add([followed(&replica)]);
+    assert_eq!(states.next(&appender, START), NextStep::Wait(ms(300)));
     replica.traffic().set_lag(Some(0));
-    work.add([followed(&replica)]);
-    assert_eq!(next(&mut work, &copier, START), ((0, 0), vec![0], vec![], 500));
+    states.add([followed(&replica)]);
+    assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0], vec![], 500));
 }
 
 /// Has `leader` respond to the fetch of a partition, and applies the response.
-fn exchange(leader: &Replica, work: &mut FetchStates, copier: &FollowerAppender, fetch: &NextFetch) {
+fn exchange(leader: &TestReplica, states: &mut FetchStates, appender: &FollowerAppender, fetch: &NextFetch) {
     let request = fetch_request(fetch, (BrokerId(OTHER), 5), SIZES);
     let side = LeaderSide { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
     let sender = FetchClient::Follower(FollowerBroker { id: BrokerId(OTHER), epoch: 5, leader: side });
@@ -161,11 +169,11 @@ fn exchange(leader: &Replica, work: &mut FetchStates, copier: &FollowerAppender,
         let mut data = read.response(PartitionIndex(partition.partition), false);
         data.records = Some(Records::Bytes(&records));
         let key = key(partition.partition);
-        let (followed, fetched) = (work.partition(&key).unwrap().clone(), work.fetched(&key).unwrap());
-        let outcome = copier.apply(&followed, &fetched, LeaderResponse::of(&data));
-        work.note(key, outcome, copier, START);
+        let (followed, fetched) = (states.partition(&key).unwrap().clone(), states.fetched(&key).unwrap());
+        let outcome = appender.apply(&followed, &fetched, LeaderResponse::of(&data));
+        states.note(key, outcome, appender, START);
     }
-    work.responded(ErrorCode::NONE, 7);
+    states.responded(ErrorCode::NONE, 7);
 }
 
 #[test]
@@ -174,15 +182,15 @@ fn a_follower_agrees_with_its_leader_after_few_fetches() {
     for (own, leaders, fetches) in
         [(&[][..], &[1, 1, 2][..], 2), (&[1, 1], &[1, 1, 2], 2), (&[1, 1, 1], &[1, 2], 3), (&[1, 3, 5], &[1, 2, 4], 4)]
     {
-        let copier = copier(Replication::default(), &SimClock::at(0));
-        let (leader, follower) = (Replica::leading(leaders), Replica::leading(own));
+        let appender = appender(Replication::default(), &SimClock::at(0));
+        let (leader, follower) = (TestReplica::leading(leaders), TestReplica::leading(own));
         leader.lead(9);
         follower.follow(9);
-        let mut work = FetchStates::new(FollowerSession::NEW);
-        work.add([followed(&follower)]);
+        let mut states = FetchStates::new(FollowerSession::NEW);
+        states.add([followed(&follower)]);
         for _ in 0..fetches {
-            let NextStep::Fetch(fetch) = work.next(&copier, START) else { panic!("{own:?} {leaders:?}") };
-            exchange(&leader, &mut work, &copier, &fetch);
+            let NextStep::Fetch(fetch) = states.next(&appender, START) else { panic!("{own:?} {leaders:?}") };
+            exchange(&leader, &mut states, &appender, &fetch);
         }
         assert_eq!(follower.records(Offset(0)), leader.records(Offset(0)), "{own:?} {leaders:?}");
         assert_eq!(leader.high_watermark().offset, leader.end(), "{own:?} {leaders:?}");

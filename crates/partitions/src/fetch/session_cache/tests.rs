@@ -4,8 +4,8 @@ fn size(partitions: usize) -> SessionSize {
     SessionSize { partitions, bytes: partitions }
 }
 
-fn new_session(partitions: usize) -> NeededRoom {
-    NeededRoom::by_new(size(partitions))
+fn new_session(partitions: usize) -> RequiredCapacity {
+    RequiredCapacity::by_new(size(partitions))
 }
 
 /// Returns a table of fetch sessions whose sessions are just their ids. Each of `sessions` is an id, a time of creation in

@@ -12,7 +12,7 @@ use storage::{Log, LogDir};
 use wire::messages::fetch::FetchPartition;
 
 use super::*;
-use crate::fetch::client::{FollowerBroker, LeaderSide};
+use crate::fetch::requester::{FollowerBroker, LeaderSide};
 use crate::partition::FlushQueue;
 use crate::partition::testing::{THIS, assignment, fetched, follow, lead_elsewhere, led_alone};
 use crate::view::{HostedPartition, HostedTopic};
@@ -34,7 +34,11 @@ fn partition() -> Arc<Partition> {
 }
 
 fn consumer() -> FetchClient {
-    FetchClient::Consumer { nearer: Box::default(), read_committed: false, rights: ClientAuthorization::default() }
+    FetchClient::Consumer {
+        nearer: Box::default(),
+        read_committed: false,
+        authorization: ClientAuthorization::default(),
+    }
 }
 
 fn view(partition: &Arc<Partition>) -> View {

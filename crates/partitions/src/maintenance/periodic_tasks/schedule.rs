@@ -12,7 +12,7 @@ pub const OPEN_OFFLINE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A periodic task for the logs of one log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Task {
+pub enum PeriodicTaskKind {
     /// Removes the files of deleted logs and segments whose `file.delete.delay.ms` is over.
     Trash,
     /// Checks whether the disk of the log directory is full, or has space again.
@@ -32,11 +32,11 @@ pub enum Task {
 
 /// The time at which each periodic task is due next, on the monotonic clock.
 #[derive(Debug)]
-pub struct Schedule([Entry; 7]);
+pub struct TaskSchedule([ScheduledTask; 7]);
 
 #[derive(Debug)]
-struct Entry {
-    task: Task,
+struct ScheduledTask {
+    task: PeriodicTaskKind,
     every: Duration,
     due: Duration,
 }
@@ -44,24 +44,24 @@ struct Entry {
 /// The shortest interval of a periodic task. Apache Kafka allows intervals of 0, which would keep a CPU core busy.
 const INTERVAL_MIN: Duration = Duration::from_millis(10);
 
-impl Schedule {
+impl TaskSchedule {
     /// Creates the schedule of the periodic tasks, which begins at `now` on the monotonic clock. Retention and checkpoints begin
     /// after the initial delay, as in Apache Kafka.
-    pub fn new(intervals: &Intervals, now: Duration) -> Schedule {
-        let entry = |task, delay, every: Duration| Entry {
+    pub fn new(intervals: &Intervals, now: Duration) -> TaskSchedule {
+        let entry = |task, delay, every: Duration| ScheduledTask {
             task,
             every: every.max(INTERVAL_MIN),
             due: now.saturating_add(delay),
         };
         let checkpoint = intervals.recovery_checkpoint.min(intervals.start_checkpoint);
-        Schedule([
-            entry(Task::Trash, Duration::ZERO, CHECK_INTERVAL),
-            entry(Task::Room, Duration::ZERO, CHECK_INTERVAL),
-            entry(Task::Flush, Duration::ZERO, intervals.flush_check),
-            entry(Task::Retention, intervals.initial_delay, intervals.retention_check),
-            entry(Task::Producers, intervals.producer_check, intervals.producer_check),
-            entry(Task::Checkpoints, intervals.initial_delay, checkpoint),
-            entry(Task::OpenOffline, OPEN_OFFLINE_INTERVAL, OPEN_OFFLINE_INTERVAL),
+        TaskSchedule([
+            entry(PeriodicTaskKind::Trash, Duration::ZERO, CHECK_INTERVAL),
+            entry(PeriodicTaskKind::Room, Duration::ZERO, CHECK_INTERVAL),
+            entry(PeriodicTaskKind::Flush, Duration::ZERO, intervals.flush_check),
+            entry(PeriodicTaskKind::Retention, intervals.initial_delay, intervals.retention_check),
+            entry(PeriodicTaskKind::Producers, intervals.producer_check, intervals.producer_check),
+            entry(PeriodicTaskKind::Checkpoints, intervals.initial_delay, checkpoint),
+            entry(PeriodicTaskKind::OpenOffline, OPEN_OFFLINE_INTERVAL, OPEN_OFFLINE_INTERVAL),
         ])
     }
 
@@ -72,14 +72,14 @@ impl Schedule {
 
     /// Returns the periodic task that has been due for the longest time, and schedules its next run one interval after `now`.
     /// Returns `None` if no task is due. A task that missed several runs is returned once.
-    pub fn take_due(&mut self, now: Duration) -> Option<Task> {
+    pub fn take_due(&mut self, now: Duration) -> Option<PeriodicTaskKind> {
         let entry = self.0.iter_mut().filter(|entry| entry.due <= now).min_by_key(|entry| entry.due)?;
         entry.due = now.saturating_add(entry.every);
         Some(entry.task)
     }
 
     /// Makes the periodic task `task` due at `now`, before its interval is over.
-    pub fn run_now(&mut self, task: Task, now: Duration) {
+    pub fn run_now(&mut self, task: PeriodicTaskKind, now: Duration) {
         self.0.iter_mut().filter(|entry| entry.task == task).for_each(|entry| entry.due = now);
     }
 }
@@ -88,13 +88,13 @@ impl Schedule {
 mod tests {
     use super::*;
 
-    fn take_all(schedule: &mut Schedule, now: Duration) -> Vec<Task> {
+    fn take_all(schedule: &mut TaskSchedule, now: Duration) -> Vec<PeriodicTaskKind> {
         std::iter::from_fn(|| schedule.take_due(now)).collect()
     }
 
     /// Returns the seconds at which `task` runs until `until`, on a simulated clock that jumps from one due time to the next.
-    fn times_of(task: Task, intervals: &Intervals, until: Duration) -> Vec<u64> {
-        let mut schedule = Schedule::new(intervals, Duration::ZERO);
+    fn times_of(task: PeriodicTaskKind, intervals: &Intervals, until: Duration) -> Vec<u64> {
+        let mut schedule = TaskSchedule::new(intervals, Duration::ZERO);
         let mut times = Vec::new();
         while schedule.next_due() <= until {
             let now = schedule.next_due();
@@ -108,34 +108,37 @@ mod tests {
     fn the_default_intervals_are_kafkas() {
         let intervals = Intervals::default();
         let until = Duration::from_secs(700);
-        assert_eq!(times_of(Task::Retention, &intervals, until), [30, 330, 630]);
-        assert_eq!(times_of(Task::Checkpoints, &intervals, Duration::from_secs(200)), [30, 90, 150]);
-        assert_eq!(times_of(Task::Room, &intervals, Duration::from_secs(3)), [0, 1, 2, 3]);
+        assert_eq!(times_of(PeriodicTaskKind::Retention, &intervals, until), [30, 330, 630]);
+        assert_eq!(times_of(PeriodicTaskKind::Checkpoints, &intervals, Duration::from_secs(200)), [30, 90, 150]);
+        assert_eq!(times_of(PeriodicTaskKind::Room, &intervals, Duration::from_secs(3)), [0, 1, 2, 3]);
     }
 
     #[test]
     fn run_now_restarts_the_interval_of_a_task() {
-        let mut schedule = Schedule::new(&Intervals::default(), Duration::ZERO);
+        let mut schedule = TaskSchedule::new(&Intervals::default(), Duration::ZERO);
         let now = Duration::from_secs(5);
-        schedule.run_now(Task::Retention, now);
-        assert!(take_all(&mut schedule, now).contains(&Task::Retention));
-        assert!(!take_all(&mut schedule, Duration::from_secs(304)).contains(&Task::Retention));
-        assert!(take_all(&mut schedule, Duration::from_secs(305)).contains(&Task::Retention));
+        schedule.run_now(PeriodicTaskKind::Retention, now);
+        assert!(take_all(&mut schedule, now).contains(&PeriodicTaskKind::Retention));
+        assert!(!take_all(&mut schedule, Duration::from_secs(304)).contains(&PeriodicTaskKind::Retention));
+        assert!(take_all(&mut schedule, Duration::from_secs(305)).contains(&PeriodicTaskKind::Retention));
     }
 
     #[test]
     fn a_task_that_missed_many_runs_runs_once() {
-        let mut schedule = Schedule::new(&Intervals::default(), Duration::ZERO);
+        let mut schedule = TaskSchedule::new(&Intervals::default(), Duration::ZERO);
         let done = take_all(&mut schedule, Duration::from_secs(3600));
-        assert_eq!(done.iter().filter(|task| **task == Task::Room).count(), 1);
+        assert_eq!(done.iter().filter(|task| **task == PeriodicTaskKind::Room).count(), 1);
     }
 
     #[test]
     fn a_task_with_an_interval_of_zero_is_not_due_again_at_once() {
         let none = Duration::ZERO;
         let intervals = Intervals { recovery_checkpoint: none, start_checkpoint: none, ..Intervals::default() };
-        let mut schedule = Schedule::new(&intervals, Duration::ZERO);
+        let mut schedule = TaskSchedule::new(&intervals, Duration::ZERO);
         let now = Duration::from_secs(30);
-        assert_eq!(take_all(&mut schedule, now).iter().filter(|task| **task == Task::Checkpoints).count(), 1);
+        assert_eq!(
+            take_all(&mut schedule, now).iter().filter(|task| **task == PeriodicTaskKind::Checkpoints).count(),
+            1
+        );
     }
 }

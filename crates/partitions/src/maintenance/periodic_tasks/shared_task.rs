@@ -19,6 +19,7 @@ impl SharedTask {
     pub fn claim(&self, now: Duration, pause: Duration) -> bool {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let (due, next) = (self.due_ms.load(Ordering::Relaxed), millis(now.saturating_add(pause)));
+        // Of the threads that have read the same `due`, only one wins the exchange.
         millis(now) >= due && self.due_ms.compare_exchange(due, next, Ordering::Relaxed, Ordering::Relaxed).is_ok()
     }
 }

@@ -86,6 +86,7 @@ fn records(response: &FetchResponse<'_>) -> io::Result<ReplicaRecords> {
     let aborted = |aborted: fetch::AbortedTransaction| AbortedTransaction {
         producer_id: ProducerId(aborted.producer_id),
         first_offset: Offset(aborted.first_offset),
+        // Fetch names only the first offset of an aborted transaction. Its marker ends it.
         last_offset: Offset(i64::MAX),
         last_stable_offset: Offset(data.last_stable_offset),
     };

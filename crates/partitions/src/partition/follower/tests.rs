@@ -8,29 +8,29 @@ use storage::LastStop;
 
 use super::*;
 use crate::partition::testing::{THIS, assignment, follow};
-use crate::replica_fetcher::testing::{NOW, OTHER, Replica};
+use crate::replica_fetcher::testing::{NOW, OTHER, TestReplica};
 
 /// Returns the bounds that `leader` has in its responses.
-fn bounds(leader: &Replica) -> LeaderBounds {
-    LeaderBounds { high_watermark: leader.end(), log_start: leader.log_start_offset() }
+fn bounds(leader: &TestReplica) -> LeaderOffsets {
+    LeaderOffsets { high_watermark: leader.end(), log_start: leader.log_start_offset() }
 }
 
 /// Copies everything from `leader` that the follower lacks.
-fn copy(follower: &Replica, leader: &Replica) -> Result<RemovedFiles, FollowerAppendError> {
+fn copy(follower: &TestReplica, leader: &TestReplica) -> Result<RemovedFiles, FollowerAppendError> {
     let from = follower.fetch_from().expect("the node follows");
     follower.append_copies(&from, &leader.records(from.end), bounds(leader), NOW)
 }
 
 #[test]
 fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
-    let (leader, follower) = (Replica::leading(&[1, 1, 3]), Replica::following(3));
+    let (leader, follower) = (TestReplica::leading(&[1, 1, 3]), TestReplica::following(3));
     let from = |end, last_epoch| {
         let (end, last_epoch) = (Offset(end), LeaderEpoch(last_epoch));
-        Some(FetchFrom { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
+        Some(FetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
     };
     assert_eq!(follower.fetch_from(), from(0, -1));
     let records = leader.records(Offset(0));
-    let committed = LeaderBounds { high_watermark: Offset(4), log_start: Offset(0) };
+    let committed = LeaderOffsets { high_watermark: Offset(4), log_start: Offset(0) };
     follower.append_copies(&follower.fetch_from().unwrap(), &records, committed, NOW).unwrap();
     assert_eq!(follower.records(Offset(0)), records);
     assert_eq!(follower.high_watermark().offset, Offset(4));
@@ -41,7 +41,7 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
 
 #[test]
 fn nothing_of_an_earlier_leader_gets_into_the_log() {
-    let (leader, follower) = (Replica::leading(&[1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1]), TestReplica::following(1));
     let (from, records) = (follower.fetch_from().unwrap(), leader.records(Offset(0)));
     let append = || follower.append_copies(&from, &records, bounds(&leader), NOW);
     follower.follow(2);
@@ -56,9 +56,9 @@ fn nothing_of_an_earlier_leader_gets_into_the_log() {
 
 #[test]
 fn a_repeated_response_adds_no_record_twice() {
-    let (leader, follower) = (Replica::leading(&[1, 1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let (from, records) = (follower.fetch_from().unwrap(), leader.records(Offset(0)));
-    let append = |from: &FetchFrom| follower.append_copies(from, &records, bounds(&leader), NOW);
+    let append = |from: &FetchPosition| follower.append_copies(from, &records, bounds(&leader), NOW);
     append(&from).unwrap();
     assert!(matches!(append(&from), Err(FollowerAppendError::OtherEnd { fetched: Offset(0), end: Offset(4) })));
     // A leader that sends other offsets than it was asked for.
@@ -68,7 +68,7 @@ fn a_repeated_response_adds_no_record_twice() {
 
 #[test]
 fn gaps_of_a_compacted_log_are_copied() {
-    let (leader, follower) = (Replica::leading(&[1, 1, 1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1, 1, 1]), TestReplica::following(1));
     let records = leader.records(Offset(0));
     let batch = records.len() / 3;
     let compacted = [&records[..batch], &records[2 * batch..]].concat();
@@ -78,7 +78,7 @@ fn gaps_of_a_compacted_log_are_copied() {
 
 #[test]
 fn records_that_could_harm_the_log_are_refused() {
-    let (leader, follower) = (Replica::leading(&[1, 1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let records = leader.records(Offset(0));
     let append = |records: &[u8]| {
         follower.append_copies(&follower.fetch_from().unwrap(), records, bounds(&leader), NOW).unwrap_err()
@@ -95,9 +95,9 @@ fn records_that_could_harm_the_log_are_refused() {
 #[test]
 fn a_full_disk_changes_nothing_and_the_copying_continues_later() {
     let sim = SimDisk::new();
-    let follower = Replica::new(&sim, TopicConfig::default(), Pool::inline());
+    let follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
     follower.follow(1);
-    let leader = Replica::leading(&[1]);
+    let leader = TestReplica::leading(&[1]);
     copy(&follower, &leader).unwrap();
     leader.append(3);
     sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
@@ -109,10 +109,10 @@ fn a_full_disk_changes_nothing_and_the_copying_continues_later() {
 
 #[test]
 fn with_durable_acknowledgements_the_leader_learns_of_copies_when_they_are_on_disk() {
-    let (pool, leader) = (Pool::new("held", 1).unwrap(), Replica::leading(&[1]));
+    let (pool, leader) = (Pool::new("held", 1).unwrap(), TestReplica::leading(&[1]));
     let (release, held) = mpsc::sync_channel::<()>(1);
     pool.run(Box::new(move || _ = held.recv()));
-    let follower = Replica::new(&SimDisk::new(), TopicConfig { flush_messages: 1, ..TopicConfig::default() }, pool);
+    let follower = TestReplica::new(&SimDisk::new(), TopicConfig { flush_messages: 1, ..TopicConfig::default() }, pool);
     follower.follow(1);
     assert!(follower.has_safe_copies(), "there are none yet");
     copy(&follower, &leader).unwrap();
@@ -125,10 +125,10 @@ fn with_durable_acknowledgements_the_leader_learns_of_copies_when_they_are_on_di
 
 #[test]
 fn deletions_of_the_leader_are_followed_as_far_as_records_are_committed() {
-    let (leader, follower) = (Replica::leading(&[1, 1, 1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1, 1, 1]), TestReplica::following(1));
     copy(&follower, &leader).unwrap();
     let end = |high_watermark, log_start| {
-        let bounds = LeaderBounds { high_watermark: Offset(high_watermark), log_start: Offset(log_start) };
+        let bounds = LeaderOffsets { high_watermark: Offset(high_watermark), log_start: Offset(log_start) };
         follower.append_copies(&follower.fetch_from().unwrap(), &[], bounds, NOW).unwrap();
         follower.log_start_offset().0
     };
@@ -138,7 +138,7 @@ fn deletions_of_the_leader_are_followed_as_far_as_records_are_committed() {
 
 /// Follows a leader whose log has other epochs, until both logs agree. Returns the ends to which the follower truncates its log.
 fn agree(own: &[i32], leaders: &[i32]) -> Vec<i64> {
-    let (follower, leader) = (Replica::leading(own), Replica::leading(leaders));
+    let (follower, leader) = (TestReplica::leading(own), TestReplica::leading(leaders));
     let epoch = 1 + own.iter().chain(leaders).max().unwrap();
     leader.lead(epoch);
     follower.follow(epoch);
@@ -181,7 +181,7 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
     for ((start, end), (log_start, log_end), lost_committed) in
         [((0, 10), (0, 4), false), ((0, 2), (0, 2), true), ((7, 9), (7, 7), false)]
     {
-        let (leader, follower) = (Replica::leading(&[1, 1]), Replica::following(1));
+        let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
         copy(&follower, &leader).unwrap();
         let truncated = follower.realign(LeaderEpoch(1), Offset(start), Offset(end)).unwrap();
         assert_eq!((truncated.from, truncated.to), (Offset(4), Offset(log_end)));
@@ -194,9 +194,9 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
 
 #[test]
 fn an_empty_log_continues_in_the_middle_of_a_batch() {
-    let (leader, follower) = (Replica::leading(&[1, 1]), Replica::following(1));
+    let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     follower.realign(LeaderEpoch(1), Offset(3), Offset(4)).unwrap();
-    let bounds = LeaderBounds { high_watermark: Offset(4), log_start: Offset(3) };
+    let bounds = LeaderOffsets { high_watermark: Offset(4), log_start: Offset(3) };
     let records = leader.records(Offset(3));
     follower.append_copies(&follower.fetch_from().unwrap(), &records, bounds, NOW).unwrap();
     assert_eq!((follower.log_start_offset(), follower.end()), (Offset(3), Offset(4)));
@@ -206,15 +206,15 @@ fn an_empty_log_continues_in_the_middle_of_a_batch() {
 /// A fetch from the end of the log would acknowledge the records that the damage took.
 #[test]
 fn a_damaged_replica_is_copied_from_the_damage_on_once_nobody_relies_on_it() {
-    let (sim, leader) = (SimDisk::new(), Replica::leading(&[1, 1, 1]));
-    let follower = Replica::new(&sim, TopicConfig::default(), Pool::inline());
+    let (sim, leader) = (SimDisk::new(), TestReplica::leading(&[1, 1, 1]));
+    let follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
     follower.follow(1);
     copy(&follower, &leader).unwrap();
     drop(follower);
     let batch = leader.records(Offset(0)).len() / 3;
     let file = Disk::sim(sim.clone()).open(Path::new("/data/t-0/00000000000000000000.log"), Open::ReadWrite).unwrap();
     file.write_all_at(&vec![0; batch], batch as u64).unwrap();
-    let follower = Replica::reopened(&sim);
+    let follower = TestReplica::reopened(&sim);
     for (isr, end) in [(&[THIS, OTHER][..], 6), (&[OTHER], 2)] {
         let assignment = assignment(&[THIS, OTHER], isr, Some(OTHER), 1);
         follow(&follower, &assignment);
@@ -244,10 +244,10 @@ fn records_that_may_be_committed_go_to_quarantine() {
         (&[Clean, ProcessCrash], 4, true),
         (&[Clean, ProcessCrash, Clean, Clean], 4, true),
     ] {
-        let (sim, leader) = (SimDisk::new(), Replica::leading(&[1, 1, 1]));
-        let mut follower = Replica::new(&sim, TopicConfig::default(), Pool::inline());
+        let (sim, leader) = (SimDisk::new(), TestReplica::leading(&[1, 1, 1]));
+        let mut follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
         follower.follow(1);
-        let bounds = LeaderBounds { high_watermark: Offset(2), log_start: Offset(0) };
+        let bounds = LeaderOffsets { high_watermark: Offset(2), log_start: Offset(0) };
         follower.append_copies(&follower.fetch_from().unwrap(), &leader.records(Offset(0)), bounds, NOW).unwrap();
         for stop in stops {
             follower = follower.restarted(&sim, *stop, 1);
@@ -265,7 +265,7 @@ fn records_that_may_be_committed_go_to_quarantine() {
 #[test]
 fn records_of_epochs_that_the_metadata_has_lost_go_to_quarantine() {
     for leaders_end in [3, 20] {
-        let follower = Replica::leading(&[1, 2, 5]);
+        let follower = TestReplica::leading(&[1, 2, 5]);
         follower.follow(2);
         let truncated = follower.realign(LeaderEpoch(2), Offset(0), Offset(leaders_end)).unwrap();
         assert!(truncated.removed.quarantined.is_some());
@@ -275,15 +275,15 @@ fn records_of_epochs_that_the_metadata_has_lost_go_to_quarantine() {
 
 #[test]
 fn a_follower_of_a_compacted_topic_begins_anew_at_a_gap_and_then_passes_it() {
-    let (sim, leader) = (SimDisk::new(), Replica::leading(&[1, 1, 1, 1]));
+    let (sim, leader) = (SimDisk::new(), TestReplica::leading(&[1, 1, 1, 1]));
     let mut topic = TopicConfig::default();
     topic.cleanup.compacts = true;
-    let follower = Replica::new(&sim, topic, Pool::inline());
+    let follower = TestReplica::new(&sim, topic, Pool::inline());
     follower.follow(1);
     let records = leader.records(Offset(0));
     let batches: Vec<&[u8]> = records.chunks(records.len() / 4).collect();
     // The high watermark of a leader that has just started says nothing about how far the copy is.
-    let bounds = LeaderBounds { high_watermark: Offset(0), log_start: Offset(0) };
+    let bounds = LeaderOffsets { high_watermark: Offset(0), log_start: Offset(0) };
     let append = |index: usize| {
         let removed = follower.append_copies(&follower.fetch_from().unwrap(), batches[index], bounds, NOW).unwrap();
         (removed.is_copied_anew, follower.end().0, has_previous(&sim))

@@ -42,8 +42,10 @@ pub fn truncate(
 ) -> Result<RemovedFiles, AppendError> {
     let (reader, noted) = (log.reader(), log.may_be_committed()?);
     let (start, end) = (reader.log_start_offset(), reader.end().offset);
+    // The high watermark alone may be too low: after a crash it comes from an old checkpoint.
     let committed = high_watermark.max(copy.may_be_committed).max(noted).min(end);
     let was_compacted = start < end && log.dir().compacted_to(log.name())?.is_some_and(|compacted| compacted > to);
+    // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
         let (dir, files) = log.truncate_to_quarantine(to)?;
         RemovedFiles { files, quarantined: Some(dir), is_copied_anew: false }
@@ -89,6 +91,7 @@ pub fn may_miss_deletions(
 
 /// Empties the log, so that the follower copies it again from `start` on.
 pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Result<RemovedFiles, AppendError> {
+    // Set first, because a failure may leave old segments behind.
     copy.may_have_previous = true;
     let files = log.copy_anew(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.

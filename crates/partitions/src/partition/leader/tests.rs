@@ -78,9 +78,9 @@ fn is_safe(partition: &Partition, point: &AckPoint) -> Option<bool> {
 
 /// A waker that counts its wake-ups.
 #[derive(Default)]
-struct Counter(AtomicUsize);
+struct CountingWaker(AtomicUsize);
 
-impl WakeTask for Counter {
+impl WakeTask for CountingWaker {
     fn wake(self: Arc<Self>) {
         self.0.fetch_add(1, Ordering::SeqCst);
     }
@@ -91,7 +91,7 @@ fn records_are_safe_when_all_replicas_in_sync_have_them() {
     let partition = replicated(TopicConfig::default());
     let point = append(&partition);
     assert_eq!(is_safe(&partition, &point.of_leader()), Some(true), "acks=1 waits for nobody");
-    let counter = Arc::<Counter>::default();
+    let counter = Arc::<CountingWaker>::default();
     partition.wake_at(&point, &Context::from_waker(&Waker::from(Arc::clone(&counter))));
     fetched(&partition, 2, 1, 1).unwrap();
     assert_eq!((high_watermark(&partition), is_safe(&partition, &point)), (0, None));
@@ -104,7 +104,7 @@ fn records_are_safe_when_all_replicas_in_sync_have_them() {
 #[test]
 fn followers_are_woken_by_new_records_and_by_a_higher_high_watermark() {
     let partition = replicated(TopicConfig::default());
-    let counter = Arc::<Counter>::default();
+    let counter = Arc::<CountingWaker>::default();
     let waker = Waker::from(Arc::clone(&counter));
     let register = |beyond| {
         let waiters = partition.waiters(ReadEnd::LogEnd).expect("the partition has followers");

@@ -6,22 +6,22 @@ use super::*;
 
 /// A waker that counts its wake-ups.
 #[derive(Default)]
-struct Count(AtomicUsize);
+struct CountingWaker(AtomicUsize);
 
-impl std::task::Wake for Count {
+impl std::task::Wake for CountingWaker {
     fn wake(self: Arc<Self>) {
         self.0.fetch_add(1, Ordering::SeqCst);
     }
 }
 
-impl Count {
+impl CountingWaker {
     fn get(&self) -> usize {
         self.0.load(Ordering::SeqCst)
     }
 }
 
-fn park(waiters: &Waiters, beyond: i64) -> (Arc<Count>, WaiterId) {
-    let count = Arc::new(Count::default());
+fn park(waiters: &Waiters, beyond: i64) -> (Arc<CountingWaker>, WaiterId) {
+    let count = Arc::new(CountingWaker::default());
     let waker = Arc::clone(&count).into();
     (Arc::clone(&count), waiters.register(Offset(beyond), Wake::of(&Context::from_waker(&waker))))
 }

@@ -1,4 +1,4 @@
-//! Passes partitions from the thread that applies the metadata to the task that copies them.
+//! Passes partitions from the thread `hosting` to the task that copies them.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,18 +9,18 @@ use super::followed_partition::{FollowedPartition, PartitionKey};
 
 /// The new partitions for the task that copies from one leader. Each partition is in it at most once, which bounds its size.
 #[derive(Default)]
-pub struct Inbox {
-    state: Mutex<State>,
+pub struct PartitionInbox {
+    state: Mutex<InboxState>,
     added: Notify,
 }
 
 #[derive(Default)]
-struct State {
+struct InboxState {
     partitions: BTreeMap<PartitionKey, FollowedPartition>,
     is_closed: bool,
 }
 
-impl Inbox {
+impl PartitionInbox {
     /// Adds a partition, or replaces it by one of a later leader epoch. Gives it back if the task has ended.
     pub fn add(&self, followed: FollowedPartition) -> Result<(), FollowedPartition> {
         let mut state = self.lock();
@@ -29,6 +29,7 @@ impl Inbox {
         }
         state.partitions.insert(followed.key, followed);
         drop(state);
+        // `notify_one` stores a permit, so a wake-up between the check in `filled` and its wait is not lost.
         self.added.notify_one();
         Ok(())
     }
@@ -48,11 +49,12 @@ impl Inbox {
     /// Closes the inbox if it is empty, because the task ends. Returns whether it is closed.
     pub fn close_if_empty(&self) -> bool {
         let mut state = self.lock();
+        // Checked and closed under one lock, so that no partition is added to an inbox that nobody reads.
         state.is_closed |= state.partitions.is_empty();
         state.is_closed
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, InboxState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -13,7 +13,7 @@ use wire::ErrorCode;
 use super::response_slot::CommitPoint;
 
 /// A shard whose records may take time until they are committed.
-pub trait CommittingShard: Send + Sync {
+pub trait ShardCommitStatus: Send + Sync {
     /// Returns the partition that holds the shard's log.
     fn partition(&self) -> &Arc<Partition>;
 
@@ -25,19 +25,19 @@ pub trait CommittingShard: Send + Sync {
     fn commitment(&self, point: &CommitPoint) -> Option<Result<(), ErrorCode>>;
 }
 
-/// A wait for records in `__consumer_offsets` that are not committed yet: not on disk, or not on all replicas in sync.
+/// A wait for records of a shard that are not committed yet: not on disk, or not on all replicas in sync.
 pub struct PendingCommit {
-    shard: Arc<dyn CommittingShard>,
+    shard: Arc<dyn ShardCommitStatus>,
     point: CommitPoint,
 }
 
 impl PendingCommit {
     /// Creates a wait for the records of a shard up to `point`.
-    pub fn new(shard: Arc<dyn CommittingShard>, point: CommitPoint) -> PendingCommit {
+    pub fn new(shard: Arc<dyn ShardCommitStatus>, point: CommitPoint) -> PendingCommit {
         PendingCommit { shard, point }
     }
 
-    /// Waits until the records in `__consumer_offsets` are committed.
+    /// Waits until the records are committed.
     ///
     /// # Errors
     /// The error code for the client: NOT_COORDINATOR when the records are lost, COORDINATOR_NOT_AVAILABLE when they were not
@@ -52,8 +52,7 @@ impl PendingCommit {
         Instant::now() + self.shard.commit_timeout()
     }
 
-    /// Waits until the records in `__consumer_offsets` are committed, or until `deadline`. The errors are those of
-    /// [`PendingCommit::wait`].
+    /// Waits until the records are committed, or until `deadline`. The errors are those of [`PendingCommit::wait`].
     pub async fn wait_until(self, deadline: Instant) -> Result<(), ErrorCode> {
         let committed = CommitFuture { commit: &self, waiter: AckWaiter::default() };
         tokio::time::timeout_at(deadline, committed).await.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))
@@ -71,6 +70,7 @@ impl Future for CommitFuture<'_> {
     type Output = Result<(), ErrorCode>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        // A waiter fires once, so each poll replaces the earlier registration.
         self.withdraw();
         let PendingCommit { shard, point } = self.commit;
         // The waiter is registered before the state of the partition is read, so that a change in between wakes it.

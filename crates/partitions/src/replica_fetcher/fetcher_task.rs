@@ -2,7 +2,7 @@
 //!
 //! A fetch waits at the leader for up to `replica.fetch.wait.max.ms`, and a broker responds to one request of a connection at a
 //! time. A partition that comes in the meantime would wait as well, and with it the producers after an election or the creation of a
-//! topic. So a second connection serves newcomers until the first one is free.
+//! topic. So a second connection fetches the added partitions until the first one is free.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
 
 use super::appender::FollowerAppender;
-use super::fetch_loop::{FetchLoop, LeaderRoute};
+use super::fetch_loop::{FetchLoop, FetchTarget};
 use super::fetch_states::{FetchStates, NextFetch, NextStep};
-use super::inbox::Inbox;
+use super::partition_inbox::PartitionInbox;
 use super::session::FollowerSession;
 use crate::view::View;
 
-/// The things that the tasks for all leaders share.
+/// The parts of the node that the tasks for all leaders share.
 pub struct FetcherContext {
     /// The part that applies responses to the logs.
     pub copier: FollowerAppender,
@@ -38,53 +38,56 @@ pub struct FetcherContext {
 
 /// The task that copies all partitions which one broker leads.
 pub struct FetcherTask {
-    surroundings: Arc<FetcherContext>,
+    context: Arc<FetcherContext>,
     leader: BrokerId,
-    inbox: Arc<Inbox>,
+    inbox: Arc<PartitionInbox>,
     main: FetchLoop,
-    newcomers: FetchLoop,
+    added: FetchLoop,
 }
 
-/// The time that newcomers wait for the first connection before the second one serves them. Under load it is free that soon.
-const NEWCOMERS_PATIENCE: Duration = Duration::from_millis(5);
-/// The longest time that a fetch of newcomers waits at the leader. Others may come meanwhile.
-const NEWCOMERS_WAIT: Duration = Duration::from_millis(20);
+/// The time that added partitions wait for the first connection before the second one fetches them. Under load it is free that soon.
+const ADDED_PATIENCE: Duration = Duration::from_millis(5);
+/// The longest time that a fetch of added partitions waits at the leader. Others may come meanwhile.
+const ADDED_WAIT: Duration = Duration::from_millis(20);
 
 impl FetcherTask {
     /// Creates the task for the partitions in `inbox`, which `leader` leads. Its connections run on `runtime`.
     pub fn new(
-        surroundings: Arc<FetcherContext>,
+        context: Arc<FetcherContext>,
         leader: BrokerId,
-        inbox: Arc<Inbox>,
+        inbox: Arc<PartitionInbox>,
         runtime: &Handle,
     ) -> FetcherTask {
-        let lane = |session| {
-            let link = Link::new(runtime, Some(leader.0), Vec::new(), surroundings.link.clone());
+        let fetch_loop = |session| {
+            let link = Link::new(runtime, Some(leader.0), Vec::new(), context.link.clone());
             FetchLoop::new(leader, link, FetchStates::new(session))
         };
-        let (main, newcomers) = (lane(FollowerSession::NEW), lane(FollowerSession::NONE));
-        FetcherTask { surroundings, leader, inbox, main, newcomers }
+        // The second connection has its partitions for a moment only, so a session would not pay.
+        let (main, added) = (fetch_loop(FollowerSession::NEW), fetch_loop(FollowerSession::NONE));
+        FetcherTask { context, leader, inbox, main, added }
     }
 
     /// Copies until this node follows the leader in no partition.
     pub async fn run(mut self) {
-        let surroundings = Arc::clone(&self.surroundings);
-        let (copier, leader, inbox) = (&surroundings.copier, self.leader, Arc::clone(&self.inbox));
+        let context = Arc::clone(&self.context);
+        let (appender, leader, inbox) = (&context.copier, self.leader, Arc::clone(&self.inbox));
         loop {
-            self.main.work.add(inbox.take());
-            self.main.work.registered(surroundings.own_epoch());
-            match self.main.work.next(copier, copier.clock().monotonic()) {
+            self.main.states.add(inbox.take());
+            self.main.states.registered(context.own_epoch());
+            match self.main.states.next(appender, appender.clock().monotonic()) {
                 NextStep::Fetch(fetch) => {
-                    let newcomers = serve_newcomers(&mut self.newcomers, &surroundings, leader, &inbox);
+                    let added = fetch_added_partitions(&mut self.added, &context, leader, &inbox);
                     tokio::select! {
                         biased;
-                        () = self.main.fetch(fetch, copier, surroundings.route(leader)) => {}
-                        never = newcomers => match never {}
+                        () = self.main.fetch(fetch, appender, context.target(leader)) => {}
+                        never = added => match never {}
                     }
-                    self.main.work.add(self.newcomers.work.take());
+                    // The second fetch may have been dropped half-way. Nothing is lost: the next one continues where the logs end.
+                    self.main.states.add(self.added.states.take());
                 }
-                NextStep::Wait(until) => wait(&inbox, until, copier).await,
+                NextStep::Wait(until) => wait(&inbox, until, appender).await,
                 NextStep::Nothing if inbox.close_if_empty() => return,
+                // A partition has come since the inbox was read.
                 NextStep::Nothing => {}
             }
         }
@@ -94,40 +97,45 @@ impl FetcherTask {
 impl Drop for FetcherTask {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.surroundings.copier.metrics.followers_ended.store(true, Relaxed);
+            self.context.copier.metrics.followers_ended.store(true, Relaxed);
         }
     }
 }
 
-/// Copies the partitions that come to `inbox` while the main lane waits for its response.
-async fn serve_newcomers(lane: &mut FetchLoop, of: &FetcherContext, leader: BrokerId, inbox: &Inbox) -> Infallible {
-    let copier = &of.copier;
+/// Copies the partitions that come to `inbox` while the main fetch loop waits for its response.
+async fn fetch_added_partitions(
+    fetch_loop: &mut FetchLoop,
+    of: &FetcherContext,
+    leader: BrokerId,
+    inbox: &PartitionInbox,
+) -> Infallible {
+    let appender = &of.copier;
     inbox.filled().await;
-    sleep(NEWCOMERS_PATIENCE).await;
+    sleep(ADDED_PATIENCE).await;
     loop {
-        lane.work.add(inbox.take());
-        match lane.work.next(copier, copier.clock().monotonic()) {
+        fetch_loop.states.add(inbox.take());
+        match fetch_loop.states.next(appender, appender.clock().monotonic()) {
             NextStep::Fetch(fetch) => {
-                let fetch = NextFetch { max_wait: fetch.max_wait.min(NEWCOMERS_WAIT), ..fetch };
-                lane.fetch(fetch, copier, of.route(leader)).await;
+                let fetch = NextFetch { max_wait: fetch.max_wait.min(ADDED_WAIT), ..fetch };
+                fetch_loop.fetch(fetch, appender, of.target(leader)).await;
             }
-            NextStep::Wait(until) => wait(inbox, until, copier).await,
+            NextStep::Wait(until) => wait(inbox, until, appender).await,
             NextStep::Nothing => inbox.filled().await,
         }
     }
 }
 
 /// Waits until `inbox` has partitions, at most until a time on the monotonic clock.
-async fn wait(inbox: &Inbox, until: Duration, copier: &FollowerAppender) {
-    let _ = timeout(until.saturating_sub(copier.clock().monotonic()), inbox.filled()).await;
+async fn wait(inbox: &PartitionInbox, until: Duration, appender: &FollowerAppender) {
+    let _ = timeout(until.saturating_sub(appender.clock().monotonic()), inbox.filled()).await;
 }
 
 impl FetcherContext {
-    /// Returns the present way to a leader.
-    fn route(&self, leader: BrokerId) -> LeaderRoute {
+    /// Returns the present addresses of a leader, and the epoch with which this broker fetches.
+    fn target(&self, leader: BrokerId) -> FetchTarget {
         let view = self.published.load();
         let protocol = protocol_of(&self.link.connect);
-        LeaderRoute {
+        FetchTarget {
             addresses: address(view.image(), leader, &self.listener, protocol).into_iter().collect(),
             own_epoch: self.own_epoch(),
         }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwapOption;
 use coordinator::{PartitionState, Shard, shard_of};
-use partitions::partition::{Partition, Tenure};
+use partitions::partition::{LeadershipTenure, Partition};
 use partitions::view::HostedTopic;
 use record::{PartitionIndex, Uuid};
 use wire::ErrorCode;
@@ -26,21 +26,21 @@ struct TopicShards<S: PartitionState> {
     /// The shards by partition; `None` where this node is not the leader or the log is not open. The length is the number of partitions
     /// when the topic was first seen. Partitions that are added later are used after the next start, as in Apache Kafka: until then
     /// each group or transactional id keeps its partition.
-    shards: Vec<Option<LedShard<S>>>,
+    shards: Vec<Option<ShardWithTenure<S>>>,
 }
 
 /// A shard, with the tenure in which this node leads its partition.
-struct LedShard<S: PartitionState> {
+struct ShardWithTenure<S: PartitionState> {
     shard: Arc<HostedShard<S>>,
-    tenure: Tenure,
+    tenure: LeadershipTenure,
 }
 
-impl<S: PartitionState> LedShard<S> {
+impl<S: PartitionState> ShardWithTenure<S> {
     /// Returns this shard if it can go on with the state in memory; `None` if it must be loaded again, because the log was replaced, or
     /// another broker may have changed it meanwhile.
-    fn continued(&self, partition: &Arc<Partition>) -> Option<LedShard<S>> {
+    fn continued(&self, partition: &Arc<Partition>) -> Option<ShardWithTenure<S>> {
         let is_same = partition.tenure() == self.tenure && Arc::ptr_eq(self.shard.partition(), partition);
-        is_same.then(|| LedShard { shard: Arc::clone(&self.shard), tenure: self.tenure })
+        is_same.then(|| ShardWithTenure { shard: Arc::clone(&self.shard), tenure: self.tenure })
     }
 }
 
@@ -97,6 +97,7 @@ impl<S: PartitionState> HostedShards<S> {
     /// Unloads the shards whose partition this node no longer leads, and loads those that it has begun to lead. `topic` is the present
     /// topic; `None` if it doesn't exist.
     pub fn host(&self, topic: Option<&HostedTopic>) {
+        // Held to the end, so that no shard is opened after `unload` has taken them all.
         let is_stopped = self.is_stopped.lock().unwrap_or_else(PoisonError::into_inner);
         if *is_stopped {
             return;
@@ -105,6 +106,7 @@ impl<S: PartitionState> HostedShards<S> {
         let topic = topic.filter(|topic| !topic.partitions.is_empty());
         let before = self.hosted.load_full();
         let same = before.as_ref().filter(|hosted| topic.is_some_and(|topic| topic.id == hosted.topic));
+        // The number of partitions stays as first seen: with another one, a key would hash to a shard that lacks its records.
         let count = same.map_or(topic.map_or(0, |topic| topic.partitions.len()), |hosted| hosted.shards.len());
         let led =
             (0..).map(PartitionIndex).take(count).map(|index| topic.and_then(|topic| topic.partition(index).ok()));
@@ -112,11 +114,11 @@ impl<S: PartitionState> HostedShards<S> {
         let kept = |(index, partition): (usize, &Option<&Arc<Partition>>)| {
             same?.shards[index].as_ref()?.continued((*partition)?)
         };
-        let kept: Vec<Option<LedShard<S>>> = led.iter().enumerate().map(kept).collect();
+        let kept: Vec<Option<ShardWithTenure<S>>> = led.iter().enumerate().map(kept).collect();
         // Unloaded before another shard loads the same log, so that the load misses no record.
         let is_kept = |shard: &&Arc<HostedShard<S>>| kept.iter().flatten().any(|kept| Arc::ptr_eq(&kept.shard, shard));
         before.iter().flat_map(|hosted| hosted.all()).filter(|shard| !is_kept(shard)).for_each(|shard| shard.unload());
-        let open = |partition: &Arc<Partition>| LedShard {
+        let open = |partition: &Arc<Partition>| ShardWithTenure {
             tenure: partition.tenure(),
             shard: HostedShard::open(Arc::clone(partition), Arc::clone(&self.context)),
         };
@@ -128,6 +130,7 @@ impl<S: PartitionState> HostedShards<S> {
     pub fn unload(&self) {
         let mut is_stopped = self.is_stopped.lock().unwrap_or_else(PoisonError::into_inner);
         *is_stopped = true;
+        // Unpublished first, so that new requests find no shard.
         let hosted = self.hosted.swap(None);
         hosted.iter().flat_map(|hosted| hosted.all()).for_each(|shard| shard.unload());
     }

@@ -1,5 +1,4 @@
-//! Changes consumer groups for the request handlers, and waits for the responses, which may depend on a later change, on the
-//! disk or on other replicas.
+//! The interface of a shard for request handlers: steps, reads, and the wait for responses that depend on a later step, on the disk or on other replicas.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -9,13 +8,12 @@ use coordinator::{PartitionState, Response, Shard, StateStep, Step, Ticket};
 use record::Uuid;
 use wire::ErrorCode;
 
-use super::commit::{CommittingShard, PendingCommit};
+use super::pending_commit::{PendingCommit, ShardCommitStatus};
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::shard::HostedShard;
 
 impl<S: PartitionState> HostedShard<S> {
-    /// Changes the groups of the shard: runs `work` on them, and appends the records that `work` writes to the log. `fresh_id` is
-    /// a random id that `work` may give to a new member.
+    /// Takes a step: runs `work` on the state of the shard, and appends the records that `work` writes. `fresh_id` is a random id that `work` may give to a new member of a group.
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service or the log refused the records.
@@ -27,7 +25,7 @@ impl<S: PartitionState> HostedShard<S> {
         self.step(fresh_id, work).map(|(value, point)| StepOutcome::new(self, value, point))
     }
 
-    /// Changes the groups of the shard within the transaction of `producer`, which the log must have enrolled.
+    /// Takes a step within the transaction of `producer`, which the log must have verified.
     ///
     /// # Errors
     /// The error code for the client, also when the transaction has ended meanwhile.
@@ -39,7 +37,7 @@ impl<S: PartitionState> HostedShard<S> {
         self.step_in_transaction(producer, work).map(|(value, point)| StepOutcome::new(self, value, point))
     }
 
-    /// Calls `read` with the groups of the shard, without changing them. Returns its value, and the records that must be committed
+    /// Calls `read` with the state of the shard. Returns its value, and the records that must be committed
     /// before a client may see the value.
     ///
     /// # Errors
@@ -50,9 +48,7 @@ impl<S: PartitionState> HostedShard<S> {
 }
 
 impl HostedShard {
-    /// Changes the groups of the shard for a request whose response comes from this change or from a later one, as that to
-    /// JoinGroup does. `work` gets the ticket that identifies the request. For `fresh_id` and the errors see
-    /// [`HostedShard::run`].
+    /// Takes a step for a request whose response comes from this step or from a later one, as that to JoinGroup does. `work` gets the ticket that identifies the request. For `fresh_id` and the errors see [`HostedShard::run`].
     pub fn run_deferred(
         self: &Arc<Self>,
         fresh_id: Uuid,
@@ -63,10 +59,9 @@ impl HostedShard {
     }
 }
 
-/// The value that a request handler's change of a consumer group returned, with the records that must be committed before a
-/// response contains the value.
+/// The value of a step or a read, with the records that must be committed before a response contains the value.
 pub struct StepOutcome<T> {
-    /// The value that the request handler's function returned, which read or changed the consumer groups.
+    /// The value that the request handler's function returned.
     pub value: T,
     /// The records that must be committed before the value may be sent to a client; `None` when all of them are.
     pub commit: Option<PendingCommit>,
@@ -74,7 +69,7 @@ pub struct StepOutcome<T> {
 
 impl<T> StepOutcome<T> {
     fn new<S: PartitionState>(shard: &Arc<HostedShard<S>>, value: T, point: Option<CommitPoint>) -> StepOutcome<T> {
-        let shard = || Arc::clone(shard) as Arc<dyn CommittingShard>;
+        let shard = || Arc::clone(shard) as Arc<dyn ShardCommitStatus>;
         StepOutcome { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
     }
 

@@ -6,28 +6,28 @@
 
 use host::Clock;
 
-/// A detector of steps of the wall clock, which compares it with the monotonic clock. Nobody can set the monotonic clock.
+/// A detector of jumps of the wall clock, which compares it with the monotonic clock. Nobody can set the monotonic clock.
 #[derive(Debug)]
-pub struct ClockSteps {
+pub struct ClockJumpDetector {
     /// The milliseconds by which the wall clock was ahead of the monotonic clock at the last comparison.
     difference_ms: i64,
 }
 
-/// The smallest step of the wall clock that counts, in milliseconds. Smaller ones are ordinary corrections of a running clock.
-const STEP_MS_MIN: i64 = 10_000;
+/// The smallest jump of the wall clock that counts, in milliseconds. Smaller ones are ordinary corrections of a running clock.
+const JUMP_MS_MIN: i64 = 10_000;
 
-impl ClockSteps {
+impl ClockJumpDetector {
     /// Starts to detect when somebody sets the wall clock of `clock` ahead.
-    pub fn from(clock: &Clock) -> ClockSteps {
-        ClockSteps { difference_ms: difference_ms(clock) }
+    pub fn from(clock: &Clock) -> ClockJumpDetector {
+        ClockJumpDetector { difference_ms: difference_ms(clock) }
     }
 
     /// Returns the milliseconds by which the wall clock was set ahead since the last call; 0 if it was not, or was set back. The
     /// time during which the machine was suspended counts as well, because the monotonic clock stands still then.
     pub fn set_ahead_ms(&mut self, clock: &Clock) -> i64 {
         let before = std::mem::replace(&mut self.difference_ms, difference_ms(clock));
-        let step = self.difference_ms.saturating_sub(before);
-        if step >= STEP_MS_MIN { step } else { 0 }
+        let jump = self.difference_ms.saturating_sub(before);
+        if jump >= JUMP_MS_MIN { jump } else { 0 }
     }
 }
 
@@ -48,16 +48,16 @@ mod tests {
     fn a_clock_that_was_set_ahead_is_detected_once() {
         let hands = SimClock::at(1_000_000);
         let clock = Clock::sim(hands.clone());
-        let mut steps = ClockSteps::from(&clock);
+        let mut jumps = ClockJumpDetector::from(&clock);
         hands.advance(Duration::from_secs(300));
-        assert_eq!(steps.set_ahead_ms(&clock), 0, "time passes");
+        assert_eq!(jumps.set_ahead_ms(&clock), 0, "time passes");
         hands.set_wall_ms(clock.now_ms() + 3_600_000);
         hands.advance(Duration::from_secs(300));
-        assert_eq!(steps.set_ahead_ms(&clock), 3_600_000);
-        assert_eq!(steps.set_ahead_ms(&clock), 0, "the step was returned before");
+        assert_eq!(jumps.set_ahead_ms(&clock), 3_600_000);
+        assert_eq!(jumps.set_ahead_ms(&clock), 0, "the jump was returned before");
         hands.set_wall_ms(clock.now_ms() - 3_600_000);
-        assert_eq!(steps.set_ahead_ms(&clock), 0, "set back");
+        assert_eq!(jumps.set_ahead_ms(&clock), 0, "set back");
         hands.set_wall_ms(clock.now_ms() + 500);
-        assert_eq!(steps.set_ahead_ms(&clock), 0, "a correction");
+        assert_eq!(jumps.set_ahead_ms(&clock), 0, "a correction");
     }
 }

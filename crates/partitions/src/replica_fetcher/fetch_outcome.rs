@@ -6,13 +6,13 @@ use wire::ErrorCode;
 use wire::messages::fetch::PartitionData;
 
 use super::backoff::FailureSource;
-use crate::partition::{FollowerAppendError, LeaderBounds};
+use crate::partition::{FollowerAppendError, LeaderOffsets};
 
 /// A leader's response to the fetch of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaderResponse<'a> {
     /// The next records, perhaps none, and the offsets of the leader's log.
-    Records(&'a [u8], LeaderBounds),
+    Records(&'a [u8], LeaderOffsets),
     /// The leader epoch after which the follower's log differs from that of the leader (KIP-595).
     Diverging(EpochEnd),
     /// The follower's log ends outside of the leader's log, or its last leader epoch is unknown to the leader.
@@ -48,7 +48,7 @@ impl<'a> LeaderResponse<'a> {
         }
         let records = data.records.and_then(|records| records.bytes()).unwrap_or_default();
         let (high_watermark, log_start) = (Offset(data.high_watermark), Offset(data.log_start_offset));
-        LeaderResponse::Records(records, LeaderBounds { high_watermark, log_start })
+        LeaderResponse::Records(records, LeaderOffsets { high_watermark, log_start })
     }
 }
 
@@ -105,17 +105,17 @@ mod tests {
 
     #[test]
     fn errors_and_divergence_come_before_records() {
-        let bounds = LeaderBounds { high_watermark: Offset(7), log_start: Offset(3) };
+        let bounds = LeaderOffsets { high_watermark: Offset(7), log_start: Offset(3) };
         let diverging = EpochEnd { epoch: LeaderEpoch(2), end: Offset(5) };
         let refused = LeaderResponse::Refused(ErrorCode::NOT_LEADER_OR_FOLLOWER);
-        for (code, divergence, answer) in [
+        for (code, divergence, response) in [
             (ErrorCode::NONE, (-1, -1), LeaderResponse::Records(b"records", bounds)),
             (ErrorCode::NONE, (2, 5), LeaderResponse::Diverging(diverging)),
             (ErrorCode::NONE, (2, -1), LeaderResponse::Records(b"records", bounds)),
             (ErrorCode::OFFSET_OUT_OF_RANGE, (-1, -1), LeaderResponse::OutOfRange),
             (ErrorCode::NOT_LEADER_OR_FOLLOWER, (2, 5), refused),
         ] {
-            assert_eq!(LeaderResponse::of(&data(code, divergence)), answer, "{code} {divergence:?}");
+            assert_eq!(LeaderResponse::of(&data(code, divergence)), response, "{code} {divergence:?}");
         }
     }
 

@@ -1,4 +1,4 @@
-//! Operations that access rules have denied to clients, counted, with a limit on their lines in the log.
+//! Counts the operations that ACLs have denied to clients, and limits their lines in the log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ const LINES_MAX: u32 = 10;
 /// The time after which an event loop may log [`LINES_MAX`] denials again.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// The operations that access rules have denied on one event loop.
+/// The operations that ACLs have denied on one event loop.
 #[derive(Debug, Default)]
 pub struct DenialCounters {
     /// The number of denials by API and type of the resource.

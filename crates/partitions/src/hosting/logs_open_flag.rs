@@ -26,6 +26,7 @@ impl LogsOpen {
 
     /// Records that the logs are open, and wakes everybody who waits for that.
     pub fn set(&self) {
+        // Stored first, so that a woken request finds the flag set.
         self.is_open.store(true, Ordering::Release);
         self.opened.send_replace(true);
     }

@@ -23,13 +23,13 @@ pub enum FetchClient {
         nearer: Box<[BrokerId]>,
         /// `true` when the consumer reads only records of committed transactions (`isolation.level=read_committed`).
         read_committed: bool,
-        /// The rights of the consumer, which must be allowed to read each topic.
-        rights: ClientAuthorization,
+        /// The authorization of the consumer, which must be allowed to read each topic.
+        authorization: ClientAuthorization,
     },
     /// A broker that copies the partitions, and reads up to the end of their logs. It has proved that it may.
     Follower(FollowerBroker),
     /// A client that reads as a follower, but may not act as a node of the cluster. It gets an error for each partition.
-    Stranger,
+    UnauthorizedFollower,
 }
 
 /// A broker that follows partitions, as its fetch describes it.
@@ -55,27 +55,29 @@ pub struct LeaderSide {
 }
 
 impl FetchClient {
-    /// Returns the sender of a fetch request, who has these `rights`. `leader` returns the parts of this node that followers need, and
+    /// Returns the sender of a fetch request, who has this `authorization`. `leader` returns the parts of this node that followers need, and
     /// `nearer` the brokers to which a consumer in the given rack is closer than to this node.
     pub fn of(
         version: i16,
         request: &FetchRequest<'_>,
-        rights: ClientAuthorization,
+        authorization: ClientAuthorization,
         leader: impl FnOnce() -> LeaderSide,
         nearer: impl FnOnce(&str) -> Box<[BrokerId]>,
     ) -> FetchClient {
         if is_from_follower(version, request) {
-            if rights.check(Operation::ClusterAction, Resource::CLUSTER).is_err() {
-                return FetchClient::Stranger;
+            // A follower reads uncommitted records and raises the high watermark, so it needs the cluster's permission, as in Kafka.
+            if authorization.check(Operation::ClusterAction, Resource::CLUSTER).is_err() {
+                return FetchClient::UnauthorizedFollower;
             }
             let state = &request.replica_state;
+            // From version 15 on, `replica_state` has the id together with the broker epoch (KIP-903).
             let (id, epoch) =
                 if version < 15 { (request.replica_id, -1) } else { (state.replica_id, state.replica_epoch) };
             return FetchClient::Follower(FollowerBroker { id: BrokerId(id), epoch, leader: leader() });
         }
         let rack = request.rack_id.to_str();
         let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
-        FetchClient::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, rights }
+        FetchClient::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, authorization }
     }
 }
 
@@ -95,9 +97,9 @@ impl FetchClient {
     #[inline]
     pub fn check_topic(&self, name: &str) -> Result<(), ErrorCode> {
         match self {
-            FetchClient::Consumer { rights, .. } => rights.check(Operation::Read, Resource::topic(name)),
+            FetchClient::Consumer { authorization, .. } => authorization.check(Operation::Read, Resource::topic(name)),
             FetchClient::Follower(_) => Ok(()),
-            FetchClient::Stranger => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+            FetchClient::UnauthorizedFollower => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
         }
     }
 
