@@ -219,14 +219,10 @@ fn exchange(stream: &mut TcpStream, request: &[u8]) -> Vec<u8> {
     read_exactly(stream, request.len())
 }
 
-/// Waits until another thread has made `condition` true. Fails after [`PATIENCE`].
+/// Waits until another thread has made `condition` true.
 #[track_caller]
 fn until(condition: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < PATIENCE, "the condition stays false");
-        std::thread::yield_now();
-    }
+    testkit::wait_until("the condition holds", condition);
 }
 
 /// Returns `len` pseudo-random bytes. A copy that is shifted by some bytes differs from them.

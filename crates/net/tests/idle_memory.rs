@@ -37,9 +37,7 @@ fn connect(server: &Server) -> Vec<TcpStream> {
 
 fn until(server: &Server, condition: impl Fn(&LoopStats) -> bool) {
     let stats = server.stats().next().unwrap();
-    while !condition(stats) {
-        std::thread::yield_now();
-    }
+    testkit::wait_until("the event loop has served all peers", || condition(stats));
 }
 
 #[test]

@@ -25,6 +25,10 @@
 //! Nothing here opens a socket, logs, or reads a clock: warnings are returned as values and times are arguments. Passwords and
 //! keys are in no error and no `Debug` text.
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod authority;
 mod certificate;
 mod client_config;
@@ -56,3 +60,8 @@ pub use settings::config_warning::Warning;
 pub use settings::{ClientAuth, Settings};
 pub use store_formats::store_error::StoreError;
 pub use trust::PeerCertificateError;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

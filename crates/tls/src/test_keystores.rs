@@ -16,20 +16,12 @@ pub(crate) const PASSWORD: &str = "secret-word";
 pub(crate) struct TestKeystores(TempDir);
 
 impl TestKeystores {
-    /// Makes an empty directory. Returns `None`, and says so, if `keytool`, `openssl` or `java` is missing; panics then if the
-    /// variable `CI` is set.
-    pub(crate) fn open() -> Option<TestKeystores> {
-        let is_there =
-            |tool: &str| Command::new("which").arg(tool).output().is_ok_and(|output| output.status.success());
-        if let Some(missing) = ["keytool", "openssl", "java"].into_iter().find(|tool| !is_there(tool)) {
-            assert!(std::env::var_os("CI").is_none(), "{missing} is missing");
-            #[expect(clippy::print_stderr, reason = "a skipped test must say so")]
-            {
-                eprintln!("skipped: {missing} is missing");
-            }
-            return None;
+    /// Makes an empty directory. Ends the test as not run if a tool is missing.
+    pub(crate) fn new() -> TestKeystores {
+        for tool in ["keytool", "openssl", "java", "python3"] {
+            testkit::require(Command::new("which").arg(tool));
         }
-        Some(TestKeystores(TempDir::new().expect("a temporary directory")))
+        TestKeystores(TempDir::new().expect("a temporary directory"))
     }
 
     /// Runs lines of bash in the directory and returns their output. `$P` is [`PASSWORD`].

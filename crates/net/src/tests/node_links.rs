@@ -228,7 +228,8 @@ async fn a_link_without_tls_to_an_encrypted_node_says_so() {
 async fn a_node_that_sends_no_complete_response_loses_its_connection() {
     let node = Node::start(CLUSTER);
     let plain = options(NO_PAUSE);
-    let connect = ConnectOptions { request_timeout: Duration::from_millis(300), ..plain.connect };
+    // The requests that open a connection have this timeout too, and must meet it on a busy machine.
+    let connect = ConnectOptions { request_timeout: Duration::from_secs(1), ..plain.connect };
     let link = node.link(LinkOptions { connect, ..plain });
     for (connections, command) in [(1, "silent"), (2, "partial")] {
         let error = ask(&link, command).await.unwrap_err();

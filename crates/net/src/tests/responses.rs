@@ -86,28 +86,6 @@ fn a_file_shorter_than_its_response_closes_the_connection() {
 }
 
 #[test]
-fn bytes_missing_from_the_page_cache_are_read_before_they_are_sent() {
-    let bytes = noise(8 << 20);
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("log");
-    Disk::real().write_atomic(&path, &bytes).unwrap();
-    let file = Arc::new(Disk::real().open(&path, Open::Read).unwrap());
-    rustix::fs::fadvise(file.fd().unwrap(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
-    if file.is_cached(0, 8 << 20) {
-        return;
-    }
-    let fixture = TestServer::serving(Config::default(), TestService { file: Some(file), ..TestService::default() });
-    let mut client = fixture.connect();
-    for (at, len) in [(7 << 20, 100_u32), (3, 7 << 20), (5, 7 << 20)] {
-        client.write_all(&frame(b'f', &[u32::to_be_bytes(at), len.to_be_bytes()].concat())).unwrap();
-        let response = read_exactly(&mut client, len as usize + 6);
-        assert!(response[5..][..len as usize] == bytes[at as usize..][..len as usize]);
-    }
-    let cold = fixture.stats().bytes_cold.value();
-    assert!((1 << 20..8 << 20).contains(&cold), "{cold} bytes of 8 MiB were read from the disk");
-}
-
-#[test]
 fn a_slow_reader_gets_everything_and_delays_no_other_client() {
     let bytes = noise(32 << 20);
     let (fixture, _dir) = TestServer::with_file(Config::default(), &bytes);

@@ -75,9 +75,9 @@ fn what_is_no_store_is_named() {
     assert_eq!(read(traditional), StoreError::TraditionalEncryption);
 }
 
-#[test]
+#[test(needs_tools)]
 fn stores_of_keytool_and_openssl_are_read() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run(
         r#"
         make() { keytool -genkeypair -keyalg "$1" -alias a -dname "CN=made" -ext SAN=dns:made.example -validity 9 -storepass $P "${@:3}" -keystore $2; }

@@ -22,9 +22,9 @@ fn open(settings: Settings) -> Listener {
     Listener::open(settings, Disk::real(), false, now_ms()).unwrap_or_else(|error| panic!("{error}")).0
 }
 
-#[test]
+#[test(needs_tools)]
 fn a_new_certificate_is_used_and_a_bad_one_leaves_the_old() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run(&format!(
         r#"{SIGN}
         sign a /CN=one DNS:localhost; sign b /CN=one DNS:localhost,DNS:more.example
@@ -74,9 +74,9 @@ fn a_new_certificate_is_used_and_a_bad_one_leaves_the_old() {
     assert_eq!(added.unwrap_err(), ReplaceError::TruststoreAdded);
 }
 
-#[test]
+#[test(needs_tools)]
 fn brokers_must_be_able_to_connect_to_each_other() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run(&format!(
         r#"{SIGN}
         sign a /CN=one DNS:localhost; sign b /CN=one DNS:localhost

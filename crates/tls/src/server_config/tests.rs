@@ -97,9 +97,9 @@ keyUsage = digitalSignature, keyEncipherment
 
 /// Keystores and truststores that are made with the commands of Kafka's documentation ("Encryption and Authentication using SSL")
 /// work for the listener and the client. The keys are shorter, and the commands ask no questions.
-#[test]
+#[test(needs_tools)]
 fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     Disk::real().write_atomic(&stores.path("openssl-ca.cnf"), CA_CONFIG.as_bytes()).unwrap();
     stores.run(
         r#"
@@ -129,9 +129,9 @@ fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
     }
 }
 
-#[test]
+#[test(needs_tools)]
 fn peers_are_refused_for_the_right_reason() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run(&format!(
         r#"{AUTHORITY}
         sign server "/CN=server" "subjectAltName=DNS:localhost"
@@ -194,9 +194,9 @@ fn peers_are_refused_for_the_right_reason() {
     assert!(matches!(wrong_host, CertificateError::NotValidForNameContext { .. }), "{wrong_host:?}");
 }
 
-#[test]
+#[test(needs_tools)]
 fn of_a_list_the_supported_entries_are_used() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run(&format!(r#"{AUTHORITY} sign server "/CN=server" "subjectAltName=DNS:localhost""#));
     let settings = stores.settings("server.pem", "ca.pem");
     let list = |entries: &[&str]| entries.iter().map(ToString::to_string).collect::<Vec<_>>();
@@ -221,9 +221,9 @@ fn of_a_list_the_supported_entries_are_used() {
     assert_eq!(nothing, ConfigError::NoCommonVersion);
 }
 
-#[test]
+#[test(needs_tools)]
 fn errors_name_the_key_and_no_password() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     stores.run("keytool -genkeypair -keyalg EC -alias a -dname CN=a -storepass $P -keystore a.p12");
     let good = stores.settings("a.p12", "");
     let wrong = Settings { keystore_password: Some(Secret::new("wrong-word")), ..good.clone() };
@@ -246,11 +246,11 @@ fn errors_name_the_key_and_no_password() {
     );
 }
 
-#[test]
+#[test(needs_tools)]
 fn public_authorities_of_the_system_are_read() {
     let disk = Disk::real();
     if !disk.exists(Path::new("/etc/ssl/certs/ca-certificates.crt")).unwrap() {
-        return;
+        testkit::cannot_run("the system has no /etc/ssl/certs/ca-certificates.crt");
     }
     let (_, warnings) = client(&Settings::default(), &disk).unwrap();
     assert_eq!(warnings, []);

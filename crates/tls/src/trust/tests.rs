@@ -58,10 +58,10 @@ open(sys.argv[1], "w").write(ssl.DER_cert_to_PEM_cert(wrap(0x30, body + algorith
     make other ca $LEAF
 "#;
 
-fn stores(lines: &str) -> Option<TestKeystores> {
-    let stores = TestKeystores::open()?;
+fn stores(lines: &str) -> TestKeystores {
+    let stores = TestKeystores::new();
     stores.run(&[MAKE, lines].concat());
-    Some(stores)
+    stores
 }
 
 fn identity(stores: &TestKeystores, name: &str) -> KeyWithChain {
@@ -103,7 +103,7 @@ fn assert_admitted(stores: &TestKeystores, rows: &[(&str, &str, bool)]) {
     }
 }
 
-#[test]
+#[test(needs_tools)]
 fn only_authorities_in_the_truststore_sign_others() {
     let lines = r#"
         make alice alice $LEAF
@@ -118,7 +118,7 @@ fn only_authorities_in_the_truststore_sign_others() {
         make old-by-alice alice ""
         make marked-by-alice alice $CA
     "#;
-    let Some(stores) = stores(lines) else { return };
+    let stores = stores(lines);
     for name in ["alice", "bob", "bare", "idle", "old", "twin"] {
         assert_admitted(&stores, &[(name, name, true), (&format!("by-{name}"), name, false)]);
     }
@@ -134,7 +134,7 @@ fn only_authorities_in_the_truststore_sign_others() {
     assert!(matches!(&warnings[..], [Warning::OldRoot(_)]), "{warnings:?}");
 }
 
-#[test]
+#[test(needs_tools)]
 fn certificates_that_java_takes_need_a_valid_chain() {
     let lines = r#"
         make false-ca false-ca $CA /CN=ca
@@ -154,7 +154,7 @@ fn certificates_that_java_takes_need_a_valid_chain() {
         make by-policy policy ""
         make nameless ca subjectAltName=critical,DNS:a /
     "#;
-    let Some(stores) = stores(lines) else { return };
+    let stores = stores(lines);
     assert_eq!(identity(&stores, "old").certificate().version, 1);
     assert_admitted(&stores, &["old", "marked", "by-middle", "nameless"].map(|name| (name, "ca", true)));
     let refused = ["by-false-ca", "by-deep", "by-limited", "by-mail", "by-strange", "by-old", "by-other", "new-by-old"];
@@ -165,9 +165,9 @@ fn certificates_that_java_takes_need_a_valid_chain() {
     assert_admitted(&stores, &refused.map(|name| (name, "ca", false)));
 }
 
-#[test]
+#[test(needs_tools)]
 fn old_and_pinned_certificates_need_their_key_and_their_time() {
-    let Some(stores) = stores(r#"make old ca ""; make bob ca $LEAF"#) else { return };
+    let stores = stores(r#"make old ca ""; make bob ca $LEAF"#);
     for (name, trusted) in [("old", "ca"), ("old", "old"), ("bob", "bob")] {
         let copied = KeyWithChain { key: identity(&stores, "other").key, ..identity(&stores, name) };
         let bad_signature = Some(Error::from(CertificateError::BadSignature));

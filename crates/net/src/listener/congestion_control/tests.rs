@@ -35,11 +35,16 @@ fn a_connection_within_the_machine_is_not_paced() {
 
 #[test]
 fn a_connection_from_another_machine_gets_the_default_of_the_system() {
-    let (Some(system), listener) = (other_than_reno(), listener()) else { return };
+    let listener = listener();
     set_tcp_congestion(&listener, UNPACED).unwrap();
     let (server, _client, _) = accepted(&listener);
     assert_eq!(tcp_congestion(&server).unwrap(), UNPACED);
-    CongestionControl::RenoWithinMachine { system_default: system.to_owned() }.apply(&server, ELSEWHERE).unwrap();
+    let restore =
+        |name: &str| CongestionControl::RenoWithinMachine { system_default: name.to_owned() }.apply(&server, ELSEWHERE);
+    // The error shows the attempt even on a system that allows nothing but Reno.
+    assert!(restore("unknown").is_err());
+    let system = other_than_reno().unwrap_or(UNPACED);
+    restore(system).unwrap();
     assert_eq!(tcp_congestion(&server).unwrap(), system);
 }
 

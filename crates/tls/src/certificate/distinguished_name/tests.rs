@@ -29,9 +29,9 @@ class Names {
     }
 }"#;
 
-#[test]
+#[test(needs_tools)]
 fn names_are_written_as_in_java() {
-    let Some(stores) = TestKeystores::open() else { return };
+    let stores = TestKeystores::new();
     let mut lines =
         format!("cat > Names.java <<'END'\n{JAVA}\nEND\nopenssl ecparam -name prime256v1 -genkey -out key\n");
     let mut names = Vec::new();
