@@ -3,12 +3,11 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::compared_broker::Subject;
-use crate::harness::{PATIENCE, unused_port};
+use crate::compared_broker::ComparedBroker;
+use crate::harness::unused_port;
 use crate::three_nodes::{ThreeNodes, listeners};
 
 const CLUSTER: &str = "wordswordswordswordsAA";
@@ -20,60 +19,57 @@ pub struct Kafka {
     home: TempDir,
 }
 
-/// Returns a command that runs Java with Kafka's jars. If they are missing, it prints that and returns `None`, or fails with
-/// `CI=true`.
-pub fn java() -> Option<Command> {
+/// Returns a command that runs Java with Kafka's jars. The test can't run without them.
+pub fn java() -> Command {
     let libs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/foreign/kafka/libs");
-    let works = libs.join("kafka_2.13-4.3.1.jar").exists()
-        && Command::new("java").arg("-version").stderr(Stdio::null()).status().is_ok_and(|status| status.success());
-    assert!(works || std::env::var("CI").as_deref() != Ok("true"), "no Java with Kafka in {}", libs.display());
-    if !works {
-        eprintln!("skipped: no Java with Kafka in {}; tests/foreign/setup.sh installs it", libs.display());
-        return None;
+    if !libs.join("kafka_2.13-4.3.1.jar").exists() {
+        testkit::cannot_run(format!("{} lacks Apache Kafka; tests/foreign/setup.sh installs it", libs.display()));
     }
+    testkit::require(Command::new("java").arg("-version"));
     let mut java = Command::new("java");
     // Log messages contain times, and they aren't part of a tool's output.
     java.args(["-Xshare:auto", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dlog4j2.level=OFF"]);
     java.args(["-Dlog4j2.statusLoggerLevel=OFF", "-cp"]).arg(libs.join("*"));
-    Some(java)
+    java
 }
 
 impl Kafka {
-    /// Formats a data directory and starts Kafka on it. Returns `None` if Kafka isn't installed.
+    /// Formats a data directory and starts Kafka on it.
     ///
     /// Like a single node of Ottla, it has no eligible leader replicas (KIP-966). With them, Kafka writes `min.insync.replicas` into the metadata as a config
     /// of all brokers, and every description of a topic shows it.
-    pub fn start() -> Option<Kafka> {
+    pub fn start() -> Kafka {
         Kafka::start_with("")
     }
 
     /// Starts Kafka like [`Kafka::start`], with more lines of `settings`.
-    pub fn start_with(settings: &str) -> Option<Kafka> {
+    pub fn start_with(settings: &str) -> Kafka {
         let [port, controller] = [(); 2].map(|()| unused_port());
         let own =
             format!("controller.quorum.voters=1@127.0.0.1:{controller}\n{}\n{settings}", listeners(port, controller));
-        let mut kafka = Kafka::launch(port, &own, &["--feature", "eligible.leader.replicas.version=0"])?;
+        let mut kafka = Kafka::launch(port, &own, &["--feature", "eligible.leader.replicas.version=0"]);
         kafka.await_ready();
-        Some(kafka)
+        kafka
     }
 
-    /// Starts three nodes with all features, which are the brokers and the controllers of one cluster. Returns `None` like [`Kafka::start`].
-    pub fn start_three() -> Option<Vec<Kafka>> {
+    /// Starts three nodes with all features, which are the brokers and the controllers of one cluster.
+    pub fn start_three() -> Vec<Kafka> {
         let nodes = ThreeNodes::new();
         let voter = |(id, controller): (i32, &String)| format!("{id}@{controller}:{id:x>21}A");
         let voters = (1..).zip(&nodes.controllers()).map(voter).collect::<Vec<_>>().join(",");
         let launch = |(port, own): (u16, Vec<String>)| {
             Kafka::launch(port, &format!("{}\n", own.join("\n")), &["--initial-controllers", &voters])
         };
-        let mut kafkas: Vec<Kafka> = nodes.settings().map(launch).collect::<Option<_>>()?;
+        let mut kafkas: Vec<Kafka> = nodes.settings().map(launch).collect();
+        // All nodes are launched first, because none gets ready without a majority.
         kafkas.iter_mut().for_each(Kafka::await_ready);
-        Some(kafkas)
+        kafkas
     }
 
     /// Starts a node that serves clients at `port`. `own` are its own lines of settings, and `options` those of the tool that formats.
-    fn launch(port: u16, own: &str, options: &[&str]) -> Option<Kafka> {
-        let (mut format, mut serve) = (java()?, java()?);
-        let home = tempfile::Builder::new().prefix("ottla-words-").tempdir().unwrap();
+    fn launch(port: u16, own: &str, options: &[&str]) -> Kafka {
+        let (mut format, mut serve) = (java(), java());
+        let home = tempfile::Builder::new().prefix("ottla-conformance-").tempdir().unwrap();
         let (properties, data) = (home.path().join("server.properties"), home.path().join("data"));
         let common = fs::read_to_string(crate::SETTINGS).unwrap();
         fs::write(&properties, format!("{common}{own}log.dirs={}\n", data.display())).unwrap();
@@ -85,16 +81,14 @@ impl Kafka {
         let logs = format!("-Dkafka.logs.dir={}", home.path().display());
         serve.args(["-Xmx640m", &logs, "kafka.Kafka"]).arg(&properties);
         let process = serve.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
-        Some(Kafka { process, address: format!("127.0.0.1:{port}"), home })
+        Kafka { process, address: format!("127.0.0.1:{port}"), home }
     }
 
     fn await_ready(&mut self) {
-        let deadline = Instant::now() + PATIENCE;
-        while !Subject::new(&self.address, &self.data_dir()).is_ready() {
-            let ended = self.process.try_wait().unwrap();
-            assert!(ended.is_none() && Instant::now() < deadline, "Kafka did not start: {ended:?}");
-            std::thread::park_timeout(Duration::from_millis(20));
-        }
+        testkit::wait_until("Kafka has started", || {
+            assert_eq!(self.process.try_wait().unwrap(), None, "Kafka has ended during its start");
+            ComparedBroker::new(&self.address, &self.data_dir()).is_ready()
+        });
     }
 
     /// Returns the address of Kafka's listener for clients, `HOST:PORT`.

@@ -1,4 +1,4 @@
-//! Compares decisions: Apache Kafka's authorizer and a broker of Ottla get the same sets of access rules (ACLs) and the same 2,000
+//! Compares decisions: Apache Kafka's authorizer and a broker of Ottla get the same sets of ACLs and the same 2,000
 //! generated questions. Kafka's class runs alone, because a broker only decides for clients that have proved their names. Its program is
 //! `AuthorizerOracle.java`.
 
@@ -15,7 +15,7 @@ use crate::random::Random;
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/AuthorizerOracle.java");
 const SUPER_USER: &str = "User:root";
-/// The number of sets of rules, half of them for each value of `allow.everyone.if.no.acl.found`.
+/// The number of sets of ACLs, half of them for each value of `allow.everyone.if.no.acl.found`.
 const SETS: usize = 40;
 const QUESTIONS_PER_SET: usize = 50;
 const ACLS_PER_SET: u64 = 16;
@@ -24,21 +24,21 @@ const PRINCIPALS: &[&str] = &["User:alice", "User:bob", "User:CN=carol,O=x", "Us
 const HOSTS: &[&str] = &["127.0.0.1", "10.0.0.7", "::1"];
 const NAMES: &[&str] = &["orders", "orders-eu", "ord", "o", "payments", "*", "hardcode"];
 
-/// A set of access rules with questions about them.
-struct Set {
+/// A set of ACLs with questions about them.
+struct AclSet {
     acls: Vec<Acl>,
     questions: Vec<AccessQuestion>,
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafka_and_ottla_decide_alike() {
-    let Some(mut java) = java() else { return };
+    let mut java = java();
     let mut random = Random(0xac1);
-    let sets: Vec<Set> = (0..SETS).map(|_| set(&mut random)).collect();
+    let sets: Vec<AclSet> = (0..SETS).map(|_| set(&mut random)).collect();
     check_variety(&sets);
     let (for_some, for_all) = sets.split_at(SETS / 2);
-    let Some(mut of_ottla) = decisions(for_some, false) else { return };
-    of_ottla.extend(decisions(for_all, true).expect("a broker of our own"));
+    let mut of_ottla = decisions(for_some, false);
+    of_ottla.extend(decisions(for_all, true));
     let input = for_kafka(for_some, false) + &for_kafka(for_all, true);
     let mut process = java.args(["-Xmx128m", PROGRAM]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     process.stdin.take().expect("piped").write_all(input.as_bytes()).unwrap();
@@ -55,8 +55,8 @@ fn kafka_and_ottla_decide_alike() {
     assert!((of_kafka.len() / 3..of_kafka.len()).contains(&allowed), "{allowed} questions are allowed");
 }
 
-/// Checks that every word of access rules occurs in them, or in the questions.
-fn check_variety(sets: &[Set]) {
+/// Checks that every pattern, permission, operation and resource type occurs in the ACLs, or in the questions.
+fn check_variety(sets: &[AclSet]) {
     let acls = || sets.iter().flat_map(|set| &set.acls);
     let questions = || sets.iter().flat_map(|set| &set.questions);
     let patterns: BTreeSet<Pattern> = acls().map(|acl| acl.pattern).collect();
@@ -74,14 +74,14 @@ fn check_variety(sets: &[Set]) {
     }
 }
 
-/// Returns the decisions of a broker of Ottla, each with its reason; `None` if the tests are to use a broker that already runs.
-fn decisions(sets: &[Set], allows_without_acl: bool) -> Option<Vec<(bool, String)>> {
+/// Returns the decisions of a broker of Ottla, each with its reason.
+fn decisions(sets: &[AclSet], allows_without_acl: bool) -> Vec<(bool, String)> {
     let class = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let super_users = format!("super.users={SUPER_USER};User:ANONYMOUS");
     let without_acl = format!("allow.everyone.if.no.acl.found={allows_without_acl}");
     let broker = Broker::own(&["--set", class, "--set", &super_users, "--set", &without_acl]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    Some(runtime.block_on(async {
+    runtime.block_on(async {
         let admin = Client::connect(broker.bootstrap()).await.unwrap().admin();
         let mut decisions = Vec::new();
         for set in sets {
@@ -90,7 +90,7 @@ fn decisions(sets: &[Set], allows_without_acl: bool) -> Option<Vec<(bool, String
             decisions.extend(decided.into_iter().map(|decision| (decision.is_allowed, decision.reason)));
         }
         decisions
-    }))
+    })
 }
 
 async fn replace_acls(admin: &Admin, acls: &[Acl]) {
@@ -105,10 +105,10 @@ async fn replace_acls(admin: &Admin, acls: &[Acl]) {
     assert_eq!(stored.iter().collect::<BTreeSet<_>>(), expected);
 }
 
-/// Returns the rules and questions as input for `AuthorizerOracle.java`.
-fn for_kafka(sets: &[Set], allows_without_acl: bool) -> String {
+/// Returns the ACLs and questions as input for `AuthorizerOracle.java`.
+fn for_kafka(sets: &[AclSet], allows_without_acl: bool) -> String {
     let mut input = String::new();
-    for Set { acls, questions } in sets {
+    for AclSet { acls, questions } in sets {
         let _ = writeln!(input, "new\t{allows_without_acl}\t{SUPER_USER};User:ANONYMOUS");
         for acl in acls {
             let (kind, pattern) = (acl.resource_type.code(), acl.pattern.code());
@@ -126,10 +126,10 @@ fn for_kafka(sets: &[Set], allows_without_acl: bool) -> String {
     input
 }
 
-fn set(random: &mut Random) -> Set {
+fn set(random: &mut Random) -> AclSet {
     let acls = (0..=random.below(ACLS_PER_SET)).map(|_| acl(random)).collect();
     let questions = (0..QUESTIONS_PER_SET).map(|_| question(random)).collect();
-    Set { acls, questions }
+    AclSet { acls, questions }
 }
 
 fn acl(random: &mut Random) -> Acl {

@@ -5,7 +5,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::TcpStream;
 use std::path::Path;
-use std::time::Instant;
 
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -19,8 +18,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use crate::harness::PATIENCE;
-use crate::round_trip::{Sent, call};
+use crate::round_trip::{SentRequest, call};
 
 /// The name of a topic whose config the tests change at the end of other changes. When the broker shows the new value, it has
 /// applied all earlier changes.
@@ -30,7 +28,7 @@ const UNKNOWN_MEMBER_ID: i16 = 25;
 
 /// One of the two brokers whose responses are compared: its address, its data directory, and values from its responses that later
 /// requests need, such as topic ids.
-pub struct Subject {
+pub struct ComparedBroker {
     address: String,
     data_dir: String,
     ids: RefCell<BTreeMap<String, Uuid>>,
@@ -43,15 +41,15 @@ pub struct Subject {
     /// The epoch of the partition whose in-sync set the test has changed last.
     pub partition_epoch: Cell<i32>,
     /// The requests that cases have sent to this broker without reading the responses yet, in their order.
-    pub waiting: RefCell<VecDeque<Sent>>,
+    pub waiting: RefCell<VecDeque<SentRequest>>,
     marks: Cell<i64>,
 }
 
-impl Subject {
+impl ComparedBroker {
     /// Describes the running broker at `address` (`HOST:PORT`), whose logs are in `data_dir`.
-    pub fn new(address: &str, data_dir: &Path) -> Subject {
+    pub fn new(address: &str, data_dir: &Path) -> ComparedBroker {
         let (address, data_dir) = (address.to_owned(), data_dir.display().to_string());
-        Subject {
+        ComparedBroker {
             address,
             data_dir,
             ids: RefCell::default(),
@@ -154,11 +152,10 @@ impl Subject {
 
     /// Waits until the broker's cluster has `count` brokers in service, and as many controllers that vote.
     pub fn await_brokers(&self, count: usize) {
-        let deadline = Instant::now() + PATIENCE;
         let voters = || self.quorum().topics[0].partitions[0].current_voters.len();
-        while self.metadata(&[]).brokers.len() < count || voters() < count {
-            assert!(Instant::now() < deadline, "the cluster of {} lacks nodes", self.address);
-        }
+        testkit::wait_until(&format!("the cluster of {} has all nodes", self.address), || {
+            self.metadata(&[]).brokers.len() >= count && voters() >= count
+        });
     }
 
     /// Returns the id of the broker's cluster.
@@ -186,27 +183,22 @@ impl Subject {
         let heartbeat = RequestKind::Heartbeat(
             HeartbeatRequest::default().with_group_id(GroupId(StrBytes::from_static_str("any"))),
         );
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        testkit::wait_until(&format!("{} serves groups", self.address), || {
             call(&self.address, 4, &find);
-            match call(&self.address, 4, &heartbeat) {
-                ResponseKind::Heartbeat(answer) if answer.error_code == UNKNOWN_MEMBER_ID => return find,
-                other => assert!(Instant::now() < deadline, "{} serves no groups: {other:?}", self.address),
-            }
-        }
+            let response = call(&self.address, 4, &heartbeat);
+            matches!(response, ResponseKind::Heartbeat(answer) if answer.error_code == UNKNOWN_MEMBER_ID)
+        });
+        find
     }
 
     /// Waits until the broker reports that a classic group is in `state`, such as `Stable`.
     pub fn await_state(&self, group: &str, state: &str) {
         let group = GroupId(StrBytes::from_string(group.to_owned()));
         let request = RequestKind::DescribeGroups(DescribeGroupsRequest::default().with_groups(vec![group]));
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            match call(&self.address, 5, &request) {
-                ResponseKind::DescribeGroups(answer) if &*answer.groups[0].group_state == state => return,
-                other => assert!(Instant::now() < deadline, "{} is not {state}: {other:?}", self.address),
-            }
-        }
+        testkit::wait_until(&format!("the group on {} is {state}", self.address), || {
+            let response = call(&self.address, 5, &request);
+            matches!(response, ResponseKind::DescribeGroups(answer) if &*answer.groups[0].group_state == state)
+        });
     }
 
     fn metadata(&self, topics: &[&str]) -> kafka_protocol::messages::MetadataResponse {
@@ -250,10 +242,8 @@ impl Subject {
             .with_configs(vec![config]);
         let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
         call(&self.address, 1, &RequestKind::IncrementalAlterConfigs(request));
-        let deadline = Instant::now() + PATIENCE;
-        while self.marked() != Some(mark.clone()) {
-            assert!(Instant::now() < deadline, "{} does not apply the change of the marker", self.address);
-        }
+        let what = format!("{} has applied the change of the marker", self.address);
+        testkit::wait_until(&what, || self.marked().as_ref() == Some(&mark));
     }
 
     fn marked(&self) -> Option<StrBytes> {

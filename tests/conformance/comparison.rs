@@ -3,44 +3,44 @@
 
 use std::fmt::Write as _;
 
-use crate::differences::{Listed, listed};
+use crate::differences::{ListedDifference, listed};
 
 /// The result of comparing Kafka and Ottla: the numbers of compared responses and of differences, and the differences that
 /// `differences.txt` does not list.
-pub struct Verdict {
+pub struct Comparison {
     area: &'static str,
     cases: usize,
     differing: usize,
-    listed: Vec<Listed>,
+    listed: Vec<ListedDifference>,
     complaints: Vec<String>,
     prints: bool,
     filter: Option<String>,
 }
 
-impl Verdict {
+impl Comparison {
     /// Creates an empty result for one part of the comparison, `requests` or `tools`. The names of all its cases begin with the
     /// word `area`.
-    pub fn new(area: &'static str) -> Verdict {
-        let filter = std::env::var("OTTLA_WORDS").ok();
-        Verdict {
+    pub fn new(area: &'static str) -> Comparison {
+        let filter = std::env::var("OTTLA_CASES").ok();
+        Comparison {
             area,
             cases: 0,
             differing: 0,
             listed: listed(area),
             complaints: Vec::new(),
-            prints: std::env::var_os("OTTLA_WORDS_LIST").is_some(),
+            prints: std::env::var_os("OTTLA_LIST_DIFFERENCES").is_some(),
             filter,
         }
     }
 
-    /// Returns whether the test compares the responses to the request with the name `case`: the variable `OTTLA_WORDS` must be
+    /// Returns whether the test compares the responses to the request with the name `case`: the variable `OTTLA_CASES` must be
     /// part of the name or be missing.
     pub fn wants(&self, case: &str) -> bool {
         self.filter.as_ref().is_none_or(|filter| case.contains(filter))
     }
 
     /// Returns whether the test sends the list of requests whose names begin with `start`. It skips the list if the variable
-    /// `OTTLA_WORDS` contains a colon and names another one.
+    /// `OTTLA_CASES` contains a colon and names another one.
     pub fn wants_list(&self, start: &str) -> bool {
         let others = |filter: &String| filter.contains(':') && !filter.starts_with(start);
         !self.filter.as_ref().is_some_and(others)
@@ -80,7 +80,7 @@ impl Verdict {
             "differences that are not listed (K: Kafka, O: Ottla):\n{}",
             self.complaints.join("\n")
         );
-        let stale: Vec<_> = self.listed.iter().filter_map(Listed::stale).collect();
+        let stale: Vec<_> = self.listed.iter().filter_map(ListedDifference::stale).collect();
         assert!(self.filter.is_some() || stale.is_empty(), "{}", stale.join("\n"));
     }
 }

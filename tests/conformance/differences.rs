@@ -6,33 +6,33 @@
 use std::cell::Cell;
 
 /// An entry of `differences.txt`: the name of one or more cases in which Kafka and Ottla differ, and the reason.
-pub struct Listed {
+pub struct ListedDifference {
     name: String,
     reason: String,
     met: Cell<bool>,
 }
 
 /// Returns the entries of `differences.txt`, the list of intended differences from Kafka, whose names begin with `area`.
-pub fn listed(area: &str) -> Vec<Listed> {
+pub fn listed(area: &str) -> Vec<ListedDifference> {
     parse(include_str!("differences.txt")).into_iter().filter(|listed| listed.name.starts_with(area)).collect()
 }
 
-fn parse(text: &str) -> Vec<Listed> {
+fn parse(text: &str) -> Vec<ListedDifference> {
     let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
     lines.split(|line| line.is_empty()).flat_map(paragraph).collect()
 }
 
-fn paragraph(lines: &[&str]) -> Vec<Listed> {
+fn paragraph(lines: &[&str]) -> Vec<ListedDifference> {
     let reason = lines.iter().filter(|line| !line.starts_with("* ")).copied().collect::<Vec<_>>().join(" ");
     let names = lines.iter().filter_map(|line| line.strip_prefix("* "));
     let listed = |name: &str| {
         assert!(!reason.is_empty(), "{name} is listed without a reason");
-        Listed { name: name.to_owned(), reason: reason.clone(), met: Cell::new(false) }
+        ListedDifference { name: name.to_owned(), reason: reason.clone(), met: Cell::new(false) }
     };
     names.map(listed).collect()
 }
 
-impl Listed {
+impl ListedDifference {
     /// Returns whether this entry of `differences.txt` allows the brokers to differ in `case`. If so, the entry remembers that a
     /// difference needed it.
     pub fn covers(&self, case: &str) -> bool {

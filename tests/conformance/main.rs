@@ -7,17 +7,20 @@
 //! [`sequences`] compares the results of random sequences of transactions, groups and compactions.
 //!
 //! - Java and `target/foreign/kafka/libs` are required; `tests/foreign/setup.sh` installs them. Without them the
-//!   comparison is skipped, or fails with `CI=true`.
-//! - `OTTLA_WORDS=FILTER` compares only the cases that have FILTER in their names, and doesn't complain about listed
+//!   comparisons are reported as not run, or fail with `CI=true`.
+//! - `OTTLA_CASES=FILTER` compares only the cases that have FILTER in their names, and doesn't complain about listed
 //!   differences that no longer exist. A filter with a colon, such as `requests/groups:`, runs that list of requests
 //!   alone.
-//! - `OTTLA_WORDS_LIST=1` prints each difference as soon as it is found, including the listed ones.
+//! - `OTTLA_LIST_DIFFERENCES=1` prints each difference as soon as it is found, including the listed ones.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
     clippy::print_stderr,
     reason = "the tests are the outside world: they open files, sockets and clocks themselves"
 )]
+
+#[macro_use]
+extern crate testkit;
 
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
 #[path = "../e2e/support/batch.rs"]
@@ -47,43 +50,46 @@ mod tools;
 mod web_consoles;
 
 use apache_kafka::Kafka;
-use compared_broker::Subject;
-use comparison::Verdict;
+use compared_broker::ComparedBroker;
+use comparison::Comparison;
 use three_nodes::ThreeNodes;
 
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/server.properties");
 
-/// Starts the binary under test with the settings that both compared brokers share. Returns `None` if the tests are to
-/// use a broker that already runs.
-fn ottla() -> Option<harness::Broker> {
+/// Starts the binary under test with the settings that both compared brokers share.
+fn ottla() -> harness::Broker {
     let listeners = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
-    Some(harness::Broker::own(&["--config", SETTINGS, "--set", listeners]))
+    harness::Broker::own(&["--config", SETTINGS, "--set", listeners])
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafka_and_ottla_respond_alike() {
-    let (Some(kafka), Some(ottla)) = (Kafka::start(), ottla()) else { return };
-    let of_kafka = Subject::new(kafka.address(), &kafka.data_dir());
-    let mut subjects = (of_kafka, Subject::new(ottla.bootstrap(), &ottla.data_dir()));
-    let mut verdict = Verdict::new("requests");
+    let (kafka, ottla) = (Kafka::start(), ottla());
+    let of_kafka = ComparedBroker::new(kafka.address(), &kafka.data_dir());
+    let mut subjects = (of_kafka, ComparedBroker::new(ottla.bootstrap(), &ottla.data_dir()));
+    let mut comparison = Comparison::new("requests");
     for family in requests::FAMILIES {
-        requests::compare(family, &mut subjects, &mut verdict);
+        requests::compare(family, &mut subjects, &mut comparison);
     }
-    verdict.finish();
+    comparison.finish();
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tools_print_the_same_for_kafka_and_ottla() {
-    let (Some(kafka), Some(ottla)) = (Kafka::start(), ottla()) else { return };
-    let mut verdict = Verdict::new("tools");
-    tools::compare(&tools::ONE_NODE, &[kafka], &[ottla], &mut verdict);
-    verdict.finish();
+    let (kafka, ottla) = (Kafka::start(), ottla());
+    let mut comparison = Comparison::new("tools");
+    tools::compare(&tools::ONE_NODE, &[kafka], &[ottla], &mut comparison);
+    comparison.finish();
 }
 
-#[test]
+#[test(needs_tools)]
 fn kafkas_tools_print_the_same_for_three_nodes_of_each() {
-    let (Some(kafka), Some(ottla)) = (Kafka::start_three(), ThreeNodes::new().start_ottla(SETTINGS)) else { return };
-    let mut verdict = Verdict::new("nodes");
-    tools::compare(&tools::THREE_NODES, &kafka, &ottla, &mut verdict);
-    verdict.finish();
+    let (kafka, ottla) = (Kafka::start_three(), ThreeNodes::new().start_ottla(SETTINGS));
+    let mut comparison = Comparison::new("nodes");
+    tools::compare(&tools::THREE_NODES, &kafka, &ottla, &mut comparison);
+    comparison.finish();
+}
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
 }

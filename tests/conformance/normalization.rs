@@ -2,9 +2,9 @@
 
 /// Texts to replace in the responses of one broker because the other cannot have them, such as its address, each with its
 /// replacement.
-pub struct Words(pub Vec<(String, &'static str)>);
+pub struct Replacements(pub Vec<(String, &'static str)>);
 
-impl Words {
+impl Replacements {
     /// Returns `text`, a response or output of the broker, with the values replaced that only this broker has.
     pub fn replace(&self, text: &str) -> String {
         self.0.iter().fold(text.to_owned(), |text, (word, stands)| replace_whole(&text, word, stands))
@@ -183,7 +183,7 @@ fn figures(line: &str) -> String {
 
 #[test]
 fn a_port_is_replaced_but_not_its_digits_in_a_checksum() {
-    let words = Words(vec![("34627".to_owned(), "PORT")]);
+    let words = Replacements(vec![("34627".to_owned(), "PORT")]);
     assert_eq!(
         words.replace("localhost:34627 (34627) crc: 3462712345 134627"),
         "localhost:PORT (PORT) crc: 3462712345 134627"

@@ -1,7 +1,5 @@
 //! Begins transactions on one of the compared brokers, so that Kafka's tools have something to show.
 
-use std::time::Instant;
-
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
@@ -11,7 +9,6 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::batch::{self, Identity, Record};
-use crate::harness::PATIENCE;
 use crate::round_trip::call;
 
 /// The errors of a coordinator that is not ready: it is loading, missing, or another node.
@@ -81,13 +78,12 @@ fn init_producer(address: &str, request: InitProducerIdRequest) -> InitProducerI
 
 /// Repeats a request until the coordinator is ready, and returns the response. `error` returns the error code in it, which must be 0.
 fn served(address: &str, version: i16, request: &RequestKind, error: impl Fn(&ResponseKind) -> i16) -> ResponseKind {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    testkit::wait_for(&format!("the coordinator on {address} is ready"), || {
         let response = call(address, version, request);
         match error(&response) {
-            0 => return response,
-            code if NOT_READY.contains(&code) && Instant::now() < deadline => std::thread::yield_now(),
+            0 => Some(response),
+            code if NOT_READY.contains(&code) => None,
             code => panic!("{address} responds with error {code} to {request:?}"),
         }
-    }
+    })
 }

@@ -20,51 +20,51 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::compared_broker::Subject;
-use crate::comparison::Verdict;
+use crate::compared_broker::ComparedBroker;
+use crate::comparison::Comparison;
 use crate::normalization;
-use crate::round_trip::{Answer, Sent, ask, exchange, header, key_of};
+use crate::round_trip::{RequestOutcome, SentRequest, ask, exchange, header, key_of};
 
 /// A list of requests that the test sends to Kafka and Ottla, for one family of APIs: the name of the list, and the function that
 /// returns the requests.
-pub struct Family(&'static str, fn() -> Vec<Case>);
+pub struct RequestFamily(&'static str, fn() -> Vec<RequestCase>);
 
 /// All lists of requests whose responses from Kafka and Ottla are compared, in the order in which the test sends them.
-pub const FAMILIES: &[Family] = &[
-    Family("versions", api_versions::cases),
-    Family("metadata", metadata::everything),
-    Family("topics", topics::cases),
-    Family("metadata", metadata::cases),
-    Family("produce", produce::cases),
-    Family("offsets", offsets::cases),
-    Family("fetches", fetches::cases),
-    Family("configs", configs::cases),
-    Family("administration", administration::cases),
-    Family("groups", groups::cases),
-    Family("frames", malformed_frames::cases),
-    Family("nodes", inter_node::cases),
+pub const FAMILIES: &[RequestFamily] = &[
+    RequestFamily("versions", api_versions::cases),
+    RequestFamily("metadata", metadata::everything),
+    RequestFamily("topics", topics::cases),
+    RequestFamily("metadata", metadata::cases),
+    RequestFamily("produce", produce::cases),
+    RequestFamily("offsets", offsets::cases),
+    RequestFamily("fetches", fetches::cases),
+    RequestFamily("configs", configs::cases),
+    RequestFamily("administration", administration::cases),
+    RequestFamily("groups", groups::cases),
+    RequestFamily("frames", malformed_frames::cases),
+    RequestFamily("nodes", inter_node::cases),
 ];
 
 /// The duration from which on the test prints a request as slow, because it sends hundreds of them.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// A request that the test sends to Kafka and Ottla in each of `versions`, to compare their responses.
-pub struct Case {
+pub struct RequestCase {
     name: String,
     versions: RangeInclusive<i16>,
     payload: Payload,
 }
 
-type Request = Box<dyn Fn(i16, &Subject) -> RequestKind>;
+type Request = Box<dyn Fn(i16, &ComparedBroker) -> RequestKind>;
 
 enum Payload {
     /// A function that returns the request to send. The test waits for the response and compares it at once.
     Message(Request),
     /// A function that returns the request to send. The test does not wait for the response, which a later case with
-    /// [`Payload::Answer`] reads.
-    Sent(Request),
-    /// No new request: the test reads and compares the response to the oldest request of a [`Payload::Sent`] that it hasn't read.
-    Answer,
+    /// [`Payload::Response`] reads.
+    Unawaited(Request),
+    /// No new request: the test reads and compares the response to the oldest request of a [`Payload::Unawaited`] that it hasn't read.
+    Response,
     /// The key of an API, and bytes to send as the body of a request to it. The bytes may be invalid, so that no library could
     /// encode them.
     Body(i16, Vec<u8>),
@@ -75,33 +75,41 @@ enum Payload {
 fn case(
     name: impl Into<String>,
     versions: RangeInclusive<i16>,
-    request: impl Fn(i16, &Subject) -> RequestKind + 'static,
-) -> Case {
-    Case { name: name.into(), versions, payload: Payload::Message(Box::new(request)) }
+    request: impl Fn(i16, &ComparedBroker) -> RequestKind + 'static,
+) -> RequestCase {
+    RequestCase { name: name.into(), versions, payload: Payload::Message(Box::new(request)) }
 }
 
 /// Returns a case that sends a request to both brokers without waiting for the responses, because they come only after requests
 /// of later cases, or late. A case from [`answered`] then compares them.
-fn sent(name: impl Into<String>, version: i16, request: impl Fn(i16, &Subject) -> RequestKind + 'static) -> Case {
-    Case { name: name.into(), versions: version..=version, payload: Payload::Sent(Box::new(request)) }
+fn sent(
+    name: impl Into<String>,
+    version: i16,
+    request: impl Fn(i16, &ComparedBroker) -> RequestKind + 'static,
+) -> RequestCase {
+    RequestCase { name: name.into(), versions: version..=version, payload: Payload::Unawaited(Box::new(request)) }
 }
 
 /// Returns a case that waits for both brokers' responses to a request from [`sent`], and compares them. The first such case reads the
 /// responses to the first request, and so on.
-fn answered(name: impl Into<String>) -> Case {
-    Case { name: name.into(), versions: 0..=0, payload: Payload::Answer }
+fn answered(name: impl Into<String>) -> RequestCase {
+    RequestCase { name: name.into(), versions: 0..=0, payload: Payload::Response }
 }
 
 /// Returns a case that sends `body` to both brokers as the body of a request to the API with the key `api`. The bytes may be
 /// invalid, so that `kafka_protocol` couldn't encode them.
-fn body(name: &str, api: i16, versions: RangeInclusive<i16>, body: &[u8]) -> Case {
-    Case { name: name.to_owned(), versions, payload: Payload::Body(api, body.to_vec()) }
+fn body(name: &str, api: i16, versions: RangeInclusive<i16>, body: &[u8]) -> RequestCase {
+    RequestCase { name: name.to_owned(), versions, payload: Payload::Body(api, body.to_vec()) }
 }
 
-/// Sends all requests of a list to Kafka and Ottla at the same time, and adds the comparison of their responses to `verdict`. Does
-/// nothing if the variable `OTTLA_WORDS` selects another list.
-pub fn compare(Family(family, cases): &Family, (kafka, ottla): &mut (Subject, Subject), verdict: &mut Verdict) {
-    if !verdict.wants_list(&format!("requests/{family}:")) {
+/// Sends all requests of a list to Kafka and Ottla at the same time, and adds the comparison of their responses to `comparison`. Does
+/// nothing if the variable `OTTLA_CASES` selects another list.
+pub fn compare(
+    RequestFamily(family, cases): &RequestFamily,
+    (kafka, ottla): &mut (ComparedBroker, ComparedBroker),
+    comparison: &mut Comparison,
+) {
+    if !comparison.wants_list(&format!("requests/{family}:")) {
         return;
     }
     let said = thread::scope(|scope| {
@@ -110,16 +118,16 @@ pub fn compare(Family(family, cases): &Family, (kafka, ottla): &mut (Subject, Su
     });
     for ((case, kafka), (_, ottla)) in said[0].iter().zip(&said[1]) {
         let name = format!("requests/{family}: {case}");
-        if verdict.wants(&name) {
-            verdict.judge(&name, kafka, ottla);
+        if comparison.wants(&name) {
+            comparison.judge(&name, kafka, ottla);
         }
     }
 }
 
 /// Sends all requests to one broker. Returns the name of each with its version, and the response.
-fn answers(cases: &[Case], subject: &Subject) -> Vec<(String, String)> {
+fn answers(cases: &[RequestCase], subject: &ComparedBroker) -> Vec<(String, String)> {
     let asked = cases.iter().flat_map(|case| case.versions.clone().map(move |version| (case, version)));
-    let answer = |(case, version): (&Case, i16)| {
+    let answer = |(case, version): (&RequestCase, i16)| {
         let (name, began) = (format!("{} v{version}", case.name), Instant::now());
         let answer = case.answer(version, subject);
         if began.elapsed() > SLOW {
@@ -130,17 +138,17 @@ fn answers(cases: &[Case], subject: &Subject) -> Vec<(String, String)> {
     asked.map(answer).collect()
 }
 
-impl Case {
-    fn answer(&self, version: i16, subject: &Subject) -> String {
+impl RequestCase {
+    fn answer(&self, version: i16, subject: &ComparedBroker) -> String {
         match &self.payload {
             Payload::Body(api, body) => exchange_body(subject, *api, version, body),
-            Payload::Sent(request) => {
+            Payload::Unawaited(request) => {
                 let request = request(version, subject);
-                let sent = Sent::new(subject.address(), key_of(&request), version, &request);
+                let sent = SentRequest::new(subject.address(), key_of(&request), version, &request);
                 subject.waiting.borrow_mut().push_back(sent);
                 "sent".to_owned()
             }
-            Payload::Answer => {
+            Payload::Response => {
                 let sent = subject.waiting.borrow_mut().pop_front().expect("a request was sent before");
                 render(subject, sent.answer())
             }
@@ -149,7 +157,7 @@ impl Case {
                 let api = key_of(&request);
                 let address = if is_for_controllers(api) { subject.controller() } else { subject.address().to_owned() };
                 let answer = ask(&address, api, version, &request);
-                if let Answer::Response(response, _) = &answer {
+                if let RequestOutcome::Response(response, _) = &answer {
                     subject.learn(&request, response);
                 }
                 if changes(api) {
@@ -161,11 +169,11 @@ impl Case {
     }
 }
 
-fn render(subject: &Subject, answer: Answer) -> String {
+fn render(subject: &ComparedBroker, answer: RequestOutcome) -> String {
     match answer {
-        Answer::None(why) => why.to_owned(),
-        Answer::Strange(bytes) => format!("not a response of this version: {bytes:?}"),
-        Answer::Response(response, left) => {
+        RequestOutcome::None(why) => why.to_owned(),
+        RequestOutcome::Undecodable(bytes) => format!("not a response of this version: {bytes:?}"),
+        RequestOutcome::Response(response, left) => {
             if let ResponseKind::Fetch(fetched) = &*response
                 && fetched.session_id != 0
             {
@@ -188,7 +196,7 @@ fn render(subject: &Subject, answer: Answer) -> String {
 
 /// Sends encoded bytes as the body of a request to one broker. Returns a text with the first six bytes of the response, which
 /// begin with the correlation id, or with the reason why there is no response.
-fn exchange_body(subject: &Subject, api: i16, version: i16, body: &[u8]) -> String {
+fn exchange_body(subject: &ComparedBroker, api: i16, version: i16, body: &[u8]) -> String {
     let header_version =
         ApiKey::try_from(api).map_or(1, |api| api.request_header_version(version.clamp(0, api.valid_versions().max)));
     let mut payload = header(api, version, header_version);

@@ -20,59 +20,59 @@ const PATIENCE: Duration = Duration::from_secs(15);
 const GRACE: Duration = Duration::from_secs(1);
 
 /// The result of a request to one of the compared brokers: a response, or the reason why there is none.
-pub enum Answer {
+pub enum RequestOutcome {
     /// A decoded response, and the bytes that followed it in its frame, which should be none.
     Response(Box<ResponseKind>, Bytes),
     /// No response: the text is [`CLOSED`] if the broker closed the connection, and [`SILENT`] if it sent nothing in time.
     None(&'static str),
     /// The bytes of a response that cannot be decoded in the version of the request.
-    Strange(Bytes),
+    Undecodable(Bytes),
 }
 
 /// Sends a request to the broker at `address` and returns the response. Panics without one.
 pub fn call(address: &str, version: i16, request: &RequestKind) -> ResponseKind {
     match ask(address, key_of(request), version, request) {
-        Answer::Response(response, _) => *response,
-        Answer::None(why) => panic!("the connection is {why}, without a response to {request:?}"),
-        Answer::Strange(bytes) => panic!("{bytes:?} is no response to {request:?}"),
+        RequestOutcome::Response(response, _) => *response,
+        RequestOutcome::None(why) => panic!("the connection is {why}, without a response to {request:?}"),
+        RequestOutcome::Undecodable(bytes) => panic!("{bytes:?} is no response to {request:?}"),
     }
 }
 
 /// Sends a request on its own connection and waits for the result.
-pub fn ask(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> Answer {
-    Sent::new(address, api, version, request).answer()
+pub fn ask(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> RequestOutcome {
+    SentRequest::new(address, api, version, request).answer()
 }
 
 /// A request that was sent on its own connection, and whose response the test has not read yet. If the connection failed, the
 /// value holds the reason.
-pub struct Sent {
+pub struct SentRequest {
     stream: Result<TcpStream, &'static str>,
     sent: Instant,
     api: ApiKey,
     schema: i16,
 }
 
-impl Sent {
+impl SentRequest {
     /// Opens a connection to the broker at `address` and sends a request in the given version, without waiting for the response.
-    pub fn new(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> Sent {
+    pub fn new(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> SentRequest {
         let schema = schema(api, version);
         let mut frame = header(api as i16, version, api.request_header_version(schema));
         request.encode(&mut frame, schema).unwrap_or_else(|error| panic!("{api:?} {version}: {error}: {request:?}"));
-        Sent { stream: send(address, &frame), sent: Instant::now(), api, schema }
+        SentRequest { stream: send(address, &frame), sent: Instant::now(), api, schema }
     }
 
     /// Waits for the response to the request, and decodes it.
-    pub fn answer(self) -> Answer {
+    pub fn answer(self) -> RequestOutcome {
         let patience = PATIENCE.saturating_sub(self.sent.elapsed()).max(GRACE);
         let mut answer = match self.stream.and_then(|stream| receive(stream, patience)) {
             Ok(answer) => answer,
-            Err(why) => return Answer::None(why),
+            Err(why) => return RequestOutcome::None(why),
         };
         let whole = answer.clone();
         let header = ResponseHeader::decode(&mut answer, self.api.response_header_version(self.schema));
         match header.and_then(|_| ResponseKind::decode(self.api, &mut answer, self.schema)) {
-            Ok(response) => Answer::Response(Box::new(response), answer),
-            Err(_) => Answer::Strange(whole),
+            Ok(response) => RequestOutcome::Response(Box::new(response), answer),
+            Err(_) => RequestOutcome::Undecodable(whole),
         }
     }
 }

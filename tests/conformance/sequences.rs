@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use broker_pair::Brokers;
+use broker_pair::BrokerPair;
 use player::Transcript;
 use steps::Sequence;
 
@@ -40,7 +40,7 @@ const SEQUENCES_PER_START: usize = 300;
 /// The number of sequences that one broker gets at a time.
 const SIDE_BY_SIDE: usize = 12;
 
-#[test]
+#[test(long, needs_tools)]
 fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
     let number = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().expect("a number"));
     let seed = number("OTTLA_SEED");
@@ -49,7 +49,7 @@ fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
     let (mut differing, mut excused, mut equal_steps) = (Vec::new(), BTreeMap::new(), 0);
     for sequences in sequences.chunks(SEQUENCES_PER_START) {
         let sequences = [&[generator::opening()], sequences].concat();
-        let Some(brokers) = Brokers::start(&sequences) else { return };
+        let brokers = BrokerPair::start(&sequences);
         let [of_kafka, of_ottla] = thread::scope(|scope| {
             let sequences = &sequences;
             let players = brokers.addresses().map(|address| scope.spawn(move || play_all(address, sequences)));
@@ -109,7 +109,7 @@ fn report(sequence: &Sequence, at: usize, kafka: &Transcript, ottla: &Transcript
     lines.push(format!("{at:3} {} differs", step(at)));
     lines.push(format!("    Kafka: {}\n    Ottla: {}", answer(kafka, at), answer(ottla, at)));
     lines.push(format!(
-        "repeat: OTTLA_SEED={} cargo test --release -p ottla --test conformance sequences",
+        "repeat: OTTLA_SEED={} OTTLA_SUITE=all cargo test -p ottla --test conformance sequences",
         sequence.seed
     ));
     lines.join("\n")

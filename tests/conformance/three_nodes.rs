@@ -32,8 +32,8 @@ impl ThreeNodes {
     }
 
     /// Starts the nodes with the binary under test, all at once, because none founds the cluster before the others answer. `common` is the
-    /// path of the settings that they share. Returns `None` if the tests are to use a broker that already runs.
-    pub fn start_ottla(&self, common: &str) -> Option<Vec<Broker>> {
+    /// path of the settings that they share.
+    pub fn start_ottla(&self, common: &str) -> Vec<Broker> {
         let start = |own: Vec<String>| {
             // Kafka gives no topic a `min.insync.replicas` of its own.
             let own = own
@@ -41,7 +41,7 @@ impl ThreeNodes {
                 .map(String::as_str)
                 .chain(["ottla.auto.min.insync.replicas=false"])
                 .flat_map(|setting| ["--set", setting]);
-            Some(Broker::own(&["--config", common].into_iter().chain(own).collect::<Vec<_>>()))
+            Broker::own(&["--config", common].into_iter().chain(own).collect::<Vec<_>>())
         };
         thread::scope(|scope| {
             let starting: Vec<_> = self.settings().map(|(_, own)| scope.spawn(move || start(own))).collect();

@@ -6,21 +6,21 @@ use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
 use crate::apache_kafka::java;
 
-const DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/ToolRunner.java");
+const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/ToolRunner.java");
 
 /// The exit code that the program in the JVM reports if a tool has ended the whole JVM. The JVM's own exit code is then that of
 /// the tool.
 const LEFT: i32 = -1;
 
 /// A JVM that runs Kafka's command-line tools one after the other. Dropping the value ends the process.
-pub struct Driver {
+pub struct ToolRunner {
     process: Child,
     commands: ChildStdin,
     answers: BufReader<ChildStdout>,
 }
 
 /// The exit code and the output of a command-line tool.
-pub struct Ended {
+pub struct ToolOutput {
     /// The exit code of the command-line tool.
     pub status: i32,
     /// The text that the command-line tool wrote to stdout.
@@ -29,19 +29,19 @@ pub struct Ended {
     pub stderr: String,
 }
 
-impl Driver {
-    /// Starts a JVM for Kafka's command-line tools. Returns `None` if Java is missing.
-    pub fn start() -> Option<Driver> {
-        let mut java = java()?;
-        java.args(["-Xmx320m", DRIVER]).stdin(Stdio::piped()).stdout(Stdio::piped());
+impl ToolRunner {
+    /// Starts a JVM for Kafka's command-line tools.
+    pub fn start() -> ToolRunner {
+        let mut java = java();
+        java.args(["-Xmx320m", PROGRAM]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = java.spawn().unwrap();
         let commands = process.stdin.take().expect("piped");
         let answers = BufReader::new(process.stdout.take().expect("piped"));
-        Some(Driver { process, commands, answers })
+        ToolRunner { process, commands, answers }
     }
 
     /// Runs the tool with the class name `class`, with `input` as its stdin, and waits until it ends.
-    pub fn run(&mut self, class: &str, arguments: &[String], input: &str) -> Ended {
+    pub fn run(&mut self, class: &str, arguments: &[String], input: &str) -> ToolOutput {
         let mut frame = Vec::new();
         put_i32(&mut frame, arguments.len() + 1);
         put_text(&mut frame, class);
@@ -50,10 +50,10 @@ impl Driver {
         self.commands.write_all(&frame).unwrap();
         self.commands.flush().unwrap();
         let Some(status) = self.number() else { panic!("the JVM ended with {class} {arguments:?}") };
-        let mut ended = Ended { status, stdout: self.text(), stderr: self.text() };
+        let mut ended = ToolOutput { status, stdout: self.text(), stderr: self.text() };
         if status == LEFT {
             ended.status = self.process.wait().unwrap().code().expect("no signal ended the JVM");
-            *self = Driver::start().expect("Java worked before");
+            *self = ToolRunner::start();
         }
         ended
     }
@@ -70,7 +70,7 @@ impl Driver {
     }
 }
 
-impl Drop for Driver {
+impl Drop for ToolRunner {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();

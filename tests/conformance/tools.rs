@@ -18,13 +18,13 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use crate::apache_kafka::Kafka;
-use crate::compared_broker::Subject;
-use crate::comparison::Verdict;
+use crate::compared_broker::ComparedBroker;
+use crate::comparison::Comparison;
 use crate::harness::Broker;
 use crate::normalization;
-use crate::normalization::Words;
+use crate::normalization::Replacements;
 use crate::open_transactions;
-use crate::tool_runner::Driver;
+use crate::tool_runner::ToolRunner;
 
 /// Lists of commands, each with the beginning of the names of its cases.
 type Lists = [(&'static str, &'static str)];
@@ -78,32 +78,33 @@ struct Command {
 
 /// One of the two brokers whose tool output is compared, Kafka or Ottla, with its own JVM for the tools and its own directory for
 /// files.
-struct Side {
-    subject: Subject,
-    driver: Driver,
+struct BrokerWithTools {
+    subject: ComparedBroker,
+    tool_runner: ToolRunner,
     /// The variables that commands in `tools/*.txt` can contain, such as `$ADDRESS`, each with its value for this broker.
     places: Vec<(&'static str, String)>,
-    own: Words,
+    own: Replacements,
     files: TempDir,
 }
 
 /// Runs the commands of `lists` with the first node of Kafka and of Ottla at the same time, and adds the comparison of the tools' output to
-/// `verdict`.
-pub fn compare(lists: &Lists, kafka: &[Kafka], ottla: &[Broker], verdict: &mut Verdict) {
+/// `comparison`.
+pub fn compare(lists: &Lists, kafka: &[Kafka], ottla: &[Broker], comparison: &mut Comparison) {
     let commands: Vec<Command> =
-        commands(lists).filter(|command| command.is_preparation() || verdict.wants(&command.case())).collect();
+        commands(lists).filter(|command| command.is_preparation() || comparison.wants(&command.case())).collect();
     let sides: [(Vec<&str>, _); 2] = [
         (kafka.iter().map(Kafka::address).collect(), kafka[0].data_dir()),
         (ottla.iter().map(Broker::bootstrap).collect(), ottla[0].data_dir()),
     ];
     let commands_ref = &commands;
     let said = std::thread::scope(|scope| {
-        let runs = sides.map(|(addresses, data)| scope.spawn(move || Side::of(&addresses, &data).runs(commands_ref)));
+        let runs = sides
+            .map(|(addresses, data)| scope.spawn(move || BrokerWithTools::of(&addresses, &data).runs(commands_ref)));
         runs.map(|run| run.join().expect("the thread does not panic"))
     });
     for ((command, kafka), ottla) in commands.iter().zip(&said[0]).zip(&said[1]) {
         if !command.is_preparation() {
-            verdict.judge(&command.case(), kafka, ottla);
+            comparison.judge(&command.case(), kafka, ottla);
         }
     }
 }
@@ -126,10 +127,10 @@ impl Command {
     }
 }
 
-impl Side {
+impl BrokerWithTools {
     /// Waits until the nodes at `addresses` serve. The tools connect to the first one, whose logs are in `data`.
-    fn of(addresses: &[&str], data: &Path) -> Side {
-        let (address, subject) = (addresses[0], Subject::new(addresses[0], data));
+    fn of(addresses: &[&str], data: &Path) -> BrokerWithTools {
+        let (address, subject) = (addresses[0], ComparedBroker::new(addresses[0], data));
         subject.await_brokers(addresses.len());
         let files = tempfile::tempdir().unwrap();
         let (files_path, data) = (files.path().display().to_string(), data.display().to_string());
@@ -151,8 +152,8 @@ impl Side {
             ("$DATA", data),
             ("$FILES", files_path),
         ];
-        let driver = Driver::start().expect("Kafka runs, so there is Java");
-        Side { subject, driver, places, own: Words(own), files }
+        let tool_runner = ToolRunner::start();
+        BrokerWithTools { subject, tool_runner, places, own: Replacements(own), files }
     }
 
     fn runs(&mut self, commands: &[Command]) -> Vec<String> {
@@ -185,7 +186,7 @@ impl Side {
         let class =
             TOOLS.iter().find(|(name, _)| *name == words[0]).unwrap_or_else(|| panic!("no tool {}", words[0])).1;
         let began = Instant::now();
-        let ended = self.driver.run(class, &words[1..], &input.replace("\\n", "\n"));
+        let ended = self.tool_runner.run(class, &words[1..], &input.replace("\\n", "\n"));
         if began.elapsed() > SLOW {
             eprintln!("{:?} for {}: {line}", began.elapsed(), self.subject.address());
         }

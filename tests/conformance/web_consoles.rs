@@ -15,8 +15,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::compared_broker::Subject;
-use crate::round_trip::{Answer, ask, key_of};
+use crate::compared_broker::ComparedBroker;
+use crate::round_trip::{RequestOutcome, ask, key_of};
 
 const TOPIC: &str = "marker";
 /// The error code in the responses of a broker without an authorizer (SECURITY_DISABLED). Consoles know it, and then show no
@@ -41,11 +41,12 @@ fn redpanda_console_connects() {
 }
 
 fn replay(requests: Requests) {
-    let Some(broker) = crate::ottla() else { return };
-    let subject = Subject::new(broker.bootstrap(), &broker.data_dir());
+    let broker = crate::ottla();
+    let subject = ComparedBroker::new(broker.bootstrap(), &broker.data_dir());
     subject.settle();
     for (name, version, request) in requests {
-        let Answer::Response(response, left) = ask(subject.address(), key_of(&request), version, &request) else {
+        let RequestOutcome::Response(response, left) = ask(subject.address(), key_of(&request), version, &request)
+        else {
             panic!("no response to {name}, {request:?} of version {version}");
         };
         assert!(left.is_empty(), "{name}: the response has bytes left over");

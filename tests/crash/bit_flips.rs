@@ -6,21 +6,20 @@ mod flipped_bit;
 
 use std::fs;
 use std::path::Path;
-use std::thread::park_timeout;
-use std::time::Duration;
 
 use verdict::{Damage, Kind, Options, ViolationClass, judge};
 
-use crate::broker_process::Node;
+use crate::broker_process::BrokerProcess;
 use crate::campaign::{Random, cycles, expect_valid, ledgers, seed};
-use crate::connection::Wire;
-use crate::load::{self, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
+use crate::connection::FallibleConnection;
+use crate::load::{self, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
 use crate::recorder::Desk;
-use flipped_bit::Flip;
+use flipped_bit::BitFlip;
 
 const FLIPS: usize = 500;
-const LOAD_MS: u64 = 300;
-const SHAPE: Shape = Shape { value_bytes_max: 2 << 10, ..Shape::FEW };
+/// The number of records in each partition: a little more than one segment holds, so that there are sealed ones too.
+const RECORDS: i64 = 1_200;
+const SHAPE: LoadShape = LoadShape { value_bytes_max: 2 << 10, ..LoadShape::FEW };
 /// The violations that the verdict may report after a bit has flipped in the base offset, length or leader epoch of a batch. No
 /// checksum covers these fields, so the broker cannot notice the damage.
 const VIOLATIONS_OF_UNPROTECTED_FIELDS: &[ViolationClass] = &[
@@ -33,12 +32,12 @@ const VIOLATIONS_OF_UNPROTECTED_FIELDS: &[ViolationClass] = &[
     ViolationClass::RealTime,
 ];
 
-#[test]
+#[test(long)]
 fn a_flipped_bit_is_never_served_after_a_clean_stop() {
     campaign("flips-stopped", |node| node.stop());
 }
 
-#[test]
+#[test(long)]
 fn a_flipped_bit_is_never_served_after_a_kill() {
     campaign("flips-killed", |node| node.kill(Kind::Kill));
 }
@@ -46,7 +45,7 @@ fn a_flipped_bit_is_never_served_after_a_kill() {
 /// The numbers of flipped bits in a campaign by their position (in a batch, in a field without a checksum, or elsewhere), and of
 /// the errors that followed.
 #[derive(Debug, Default)]
-struct Tally {
+struct FlipCounts {
     in_batches: u32,
     in_unprotected_fields: u32,
     of_these_visible: u32,
@@ -56,84 +55,90 @@ struct Tally {
     batches_seen_damaged: u64,
 }
 
-fn campaign(name: &str, end: fn(&mut Node)) {
+fn campaign(name: &str, end: fn(&mut BrokerProcess)) {
     let seed = seed(name);
     let (mut random, home) = (Random(seed), tempfile::tempdir().unwrap());
     let topic = Topic { name: "flips".to_owned(), number: 1, partitions: 2 };
     write(home.path(), &topic, end, seed);
-    let mut tally = Tally::default();
+    let mut counts = FlipCounts::default();
     for flip in 0..cycles(FLIPS) / 2 {
+        // Each flip gets a copy of the data, because the start of a broker repairs files.
         let trial = home.path().join(format!("trial-{flip}"));
         for part in ["data", "ledgers"] {
             flipped_bit::copy(&home.path().join(part), &trial.join(part));
         }
-        let flip = Flip::choose(&trial.join("data"), &topic, &mut random);
+        let flip = BitFlip::choose(&trial.join("data"), &topic, &mut random);
         flip.make();
-        check_flip(name, &trial, &topic, &flip, &mut tally);
+        check_flip(name, &trial, &topic, &flip, &mut counts);
         fs::remove_dir_all(&trial).unwrap();
     }
-    eprintln!("{name}: {tally:?}");
+    eprintln!("{name}: {counts:?}");
 }
 
-/// Starts a broker on a new data directory in `home`, writes to `topic` for a moment, and then calls `end`, which stops or kills
+/// Starts a broker on a new data directory in `home`, fills `topic`, and then calls `end`, which stops or kills
 /// the broker. The clients' requests and responses are in ledgers beside the data.
-fn write(home: &Path, topic: &Topic, end: fn(&mut Node), seed: u64) {
+fn write(home: &Path, topic: &Topic, end: fn(&mut BrokerProcess), seed: u64) {
     fs::create_dir(home.join("ledgers")).unwrap();
     let desk = Desk::new(&home.join("ledgers"));
-    let mut node = Node::new(&home.join("data"), &[], home, &desk);
+    let mut node = BrokerProcess::new(&home.join("data"), &[], home, &desk);
     node.start();
-    assert_eq!(topic.create(&mut Wire::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
+    assert_eq!(topic.create(&mut connection, SMALL_SEGMENTS).unwrap(), 0);
     let load = Load::start(&node, &desk, topic, SHAPE, 1, seed);
-    park_timeout(Duration::from_millis(LOAD_MS));
+    testkit::wait_until("each partition has its records", || {
+        let mut partitions = 0..i32::from(topic.partitions);
+        partitions.all(|partition| connection.list_offsets(&topic.name, partition, -1).unwrap().1 >= RECORDS)
+    });
     load.stop();
     end(&mut node);
 }
 
-fn check_flip(name: &str, trial: &Path, topic: &Topic, flip: &Flip, tally: &mut Tally) {
+fn check_flip(name: &str, trial: &Path, topic: &Topic, flip: &BitFlip, counts: &mut FlipCounts) {
     let desk = Desk::later(&trial.join("ledgers"));
-    let mut node = Node::new(&trial.join("data"), &[], trial, &desk);
+    let mut node = BrokerProcess::new(&trial.join("data"), &[], trial, &desk);
     if node.try_start(&[]).is_err() {
         node.assert_no_panic();
-        tally.refused_starts += 1;
-        return check_refusal(name, flip, &node.said());
+        counts.refused_starts += 1;
+        return check_refusal(name, flip, &node.stderr_since_start());
     }
-    let mut wire = Wire::to(&node.address()).unwrap();
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
     let mut pen = desk.pen(50_000);
-    let damage = read_all(&mut wire, &mut pen, topic, node.incarnation());
+    let damage = read_all(&mut connection, &mut pen, topic, node.incarnation());
     let damage = damage.unwrap_or_else(|error| panic!("{name}: after {flip}: {error}"));
     node.assert_no_panic();
+    // The ledgers are complete only when their writers are dropped.
     drop((node, pen));
-    tally.offsets_reported_damaged += damage.told;
-    tally.batches_seen_damaged += damage.seen;
+    counts.offsets_reported_damaged += damage.told;
+    counts.batches_seen_damaged += damage.seen;
     eprintln!("{name}: {flip}: {damage:?}");
     let (ledgers, options) = (trial.join("ledgers"), Options { damage: flip.damage, ..Options::default() });
     match flip.damage {
         Damage::None => {
-            tally.elsewhere += 1;
-            assert_eq!(damage, load::Damage::default(), "{name}: after {flip}");
+            counts.elsewhere += 1;
+            assert_eq!(damage, load::DamageCounts::default(), "{name}: after {flip}");
             expect_valid(name, &ledgers, &options);
         }
         Damage::Batch { .. } => {
-            tally.in_batches += 1;
+            counts.in_batches += 1;
             expect_valid(name, &ledgers, &options);
         }
         Damage::Unprotected { partition } => {
-            tally.in_unprotected_fields += 1;
-            tally.of_these_visible += u32::from(is_visible(name, &ledgers, &options, partition));
+            counts.in_unprotected_fields += 1;
+            counts.of_these_visible += u32::from(is_visible(name, &ledgers, &options, partition));
         }
     }
 }
 
-/// Checks that a broker that does not start after `flip` (a flipped bit) has a good reason: the bit is in the cluster metadata or
-/// in `meta.properties`, which nothing else can restore. Its error in `said` must name the file and give advice.
-fn check_refusal(name: &str, flip: &Flip, said: &str) {
+/// Checks that a broker that does not start after `flip` has a good reason: the bit is in the cluster metadata or
+/// in `meta.properties`, which nothing else can restore. Its error in `stderr` must name the file and give advice.
+fn check_refusal(name: &str, flip: &BitFlip, stderr: &str) {
     let file = flip.path.display().to_string();
     let is_metadata = file.contains("/cluster-metadata/") || file.ends_with("/meta.properties");
-    assert!(is_metadata, "{name}: the broker must start after {flip}: {said}");
-    let error = said.lines().find(|line| line.starts_with("error: ")).unwrap_or_default();
-    assert!(error.contains(&file), "{name}: the error after {flip} does not name the file: {said}");
-    let advises = ["restore ", "correct ", "remove "].iter().any(|advice| said.contains(advice));
-    assert!(advises, "{name}: the error after {flip} gives no advice: {said}");
+    assert!(is_metadata, "{name}: the broker must start after {flip}: {stderr}");
+    let error = stderr.lines().find(|line| line.starts_with("error: ")).unwrap_or_default();
+    assert!(error.contains(&file), "{name}: the error after {flip} does not name the file: {stderr}");
+    let advises = ["restore ", "correct ", "remove "].iter().any(|advice| stderr.contains(advice));
+    assert!(advises, "{name}: the error after {flip} gives no advice: {stderr}");
 }
 
 /// Returns whether the clients' recorded requests and responses show that records are missing or have moved in `partition`, the

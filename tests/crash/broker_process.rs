@@ -20,16 +20,16 @@ pub const NEMESIS: u16 = 60_000;
 /// The broker's current address, which all clients of a crash test share. Clients wait for it while the broker is down, and learn
 /// from it when they must stop.
 #[derive(Clone, Default)]
-pub struct Whereabouts(Arc<(Mutex<State>, Condvar)>);
+pub struct SharedAddress(Arc<(Mutex<AddressState>, Condvar)>);
 
 #[derive(Default)]
-struct State {
+struct AddressState {
     address: Option<String>,
     incarnation: u16,
     stopped: bool,
 }
 
-impl Whereabouts {
+impl SharedAddress {
     /// Waits until the broker runs. Returns its address and the number of its earlier processes, or `None` when the test stops
     /// all clients.
     pub fn find(&self) -> Option<(String, u16)> {
@@ -70,38 +70,38 @@ impl Whereabouts {
         self.change(|state| state.stopped = false);
     }
 
-    fn change(&self, change: impl FnOnce(&mut State)) {
+    fn change(&self, change: impl FnOnce(&mut AddressState)) {
         change(&mut self.0.0.lock().unwrap());
         self.0.1.notify_all();
     }
 }
 
 /// A broker that is killed and started again. Each of its processes is called an incarnation, and has a number.
-pub struct Node {
+pub struct BrokerProcess {
     data: PathBuf,
     options: Vec<String>,
     stderr: PathBuf,
     /// The size in bytes that the file with the broker's stderr had at the last start.
     stderr_before: usize,
     process: Option<Child>,
-    whereabouts: Whereabouts,
+    shared_address: SharedAddress,
     incarnation: u16,
     pen: Pen,
     /// The time from each start of the broker until it was ready, in µs.
     pub starts_us: Vec<u64>,
 }
 
-impl Node {
+impl BrokerProcess {
     /// Describes a broker with the data directory `data` and further `options` of its command line, without starting it. Its
     /// stderr goes to a file in `logs`. `desk` creates the file in which the test records its starts and kills.
-    pub fn new(data: &Path, options: &[&str], logs: &Path, desk: &Desk) -> Node {
-        Node {
+    pub fn new(data: &Path, options: &[&str], logs: &Path, desk: &Desk) -> BrokerProcess {
+        BrokerProcess {
             data: data.to_owned(),
             options: options.iter().map(|&option| option.to_owned()).collect(),
             stderr: logs.join("broker-stderr"),
             stderr_before: 0,
             process: None,
-            whereabouts: Whereabouts::default(),
+            shared_address: SharedAddress::default(),
             incarnation: 0,
             pen: desk.pen(NEMESIS),
             starts_us: Vec::new(),
@@ -109,8 +109,8 @@ impl Node {
     }
 
     /// Returns the shared address of the broker, with which new clients find it after each start.
-    pub fn whereabouts(&self) -> Whereabouts {
-        self.whereabouts.clone()
+    pub fn shared_address(&self) -> SharedAddress {
+        self.shared_address.clone()
     }
 
     /// Returns the number of the broker's earlier processes, which identifies the current one.
@@ -120,13 +120,13 @@ impl Node {
 
     /// Returns the address of the running broker as `HOST:PORT`.
     pub fn address(&self) -> String {
-        self.whereabouts.0.0.lock().unwrap().address.clone().expect("the broker runs")
+        self.shared_address.0.0.lock().unwrap().address.clone().expect("the broker runs")
     }
 
     /// Starts the broker. Fails the test if the broker doesn't get ready.
     pub fn start(&mut self) {
-        if let Err(said) = self.try_start(&[]) {
-            panic!("the broker did not get ready: {said}\n--- stderr:\n{}---", self.stderr());
+        if let Err(line) = self.try_start(&[]) {
+            panic!("the broker did not get ready: {line}\n--- stderr:\n{}---", self.stderr());
         }
     }
 
@@ -148,13 +148,13 @@ impl Node {
         let took = began.elapsed();
         self.starts_us.push(took.as_micros() as u64);
         self.note(Kind::Start, Phase::Ok, took.as_nanos() as i64);
-        self.whereabouts
+        self.shared_address
             .change(|state| (state.address, state.incarnation) = (Some(address.to_owned()), self.incarnation));
         Ok(())
     }
 
     /// Starts the broker without waiting until it is ready.
-    pub fn start_blindly(&mut self) {
+    pub fn start_without_waiting(&mut self) {
         assert!(self.process.is_none(), "the broker still runs");
         self.note(Kind::Start, Phase::Invoke, -1);
         let mut child = self.command(&[]).spawn().unwrap();
@@ -171,7 +171,7 @@ impl Node {
         command
     }
 
-    /// Records that the power fails now, in the file of the test's own events that the verdict reads.
+    /// Records that the power fails now, in the test's own ledger.
     pub fn note_power_cut(&mut self) {
         self.note(Kind::PowerCut, Phase::Invoke, -1);
     }
@@ -180,7 +180,7 @@ impl Node {
     /// or a power cut whose start is already recorded.
     pub fn kill(&mut self, kind: Kind) {
         // New clients must not find the dead broker. Connected clients continue until they notice.
-        self.whereabouts.change(|state| state.address = None);
+        self.shared_address.change(|state| state.address = None);
         // The ledger already has the start of a power cut.
         if kind != Kind::PowerCut {
             self.note(kind, Phase::Invoke, -1);
@@ -205,7 +205,7 @@ impl Node {
 
     /// Stops the broker with SIGINT, and checks that it ends cleanly.
     pub fn stop(&mut self) {
-        self.whereabouts.change(|state| state.address = None);
+        self.shared_address.change(|state| state.address = None);
         let mut child = self.process.take().expect("the broker runs");
         kill_process(pid_of(&child), Signal::INT).unwrap();
         let in_time = exits_in_time(&child);
@@ -228,7 +228,7 @@ impl Node {
     }
 
     /// Returns the text that the broker wrote to stderr since its last start.
-    pub fn said(&self) -> String {
+    pub fn stderr_since_start(&self) -> String {
         self.stderr().split_off(self.stderr_before)
     }
 
@@ -271,9 +271,9 @@ fn children_of(child: &Child) -> Vec<Pid> {
     children.split_whitespace().filter_map(|pid| Pid::from_raw(pid.parse().ok()?)).collect()
 }
 
-impl Drop for Node {
+impl Drop for BrokerProcess {
     fn drop(&mut self) {
-        self.whereabouts.stop();
+        self.shared_address.stop();
         self.reap();
         if std::thread::panicking() {
             let stderr = self.stderr();

@@ -1,23 +1,16 @@
 //! The parts that all crash campaigns share: their length, their random choices, and the verdict at the end.
 
-pub use crate::random::Random;
 use std::path::Path;
-use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::harness::ottla_binary;
 use verdict::{Ledger, Options, Verdict, judge};
+
+pub use crate::random::Random;
 
 /// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or `in_ci` if that isn't set.
 pub fn cycles(in_ci: usize) -> usize {
     let given = std::env::var("OTTLA_CRASH_CYCLES").ok();
     given.map_or(in_ci, |cycles| cycles.parse().expect("OTTLA_CRASH_CYCLES is a number"))
-}
-
-/// Returns whether the broker has the option `--durable`, with which it syncs records before it acknowledges them.
-pub fn has_durable() -> bool {
-    let help = Command::new(ottla_binary()).args(["serve", "--help"]).output().unwrap();
-    String::from_utf8_lossy(&help.stdout).contains("--durable")
 }
 
 /// Returns the seed for the random choices of this run, and prints it: `OTTLA_SEED`, or the current time if that isn't set.
@@ -28,14 +21,14 @@ pub fn seed(campaign: &str) -> u64 {
     seed
 }
 
-/// Returns all ledgers in the directory `dir`, sorted by name. A ledger is a file with the requests and responses of one client.
+/// Returns all ledgers in the directory `dir`, sorted by name.
 pub fn ledgers(dir: &Path) -> Vec<Ledger> {
     let mut paths: Vec<_> = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     paths.into_iter().map(Ledger::File).collect()
 }
 
-/// Checks the ledgers (the clients' requests and responses) of a campaign with [`judge`], and prints the result. After a
+/// Checks the ledgers of a campaign with [`judge`], and prints the result. After a
 /// violation it copies the ledgers to a directory that stays, and fails the test.
 pub fn expect_valid(campaign: &str, dir: &Path, options: &Options) -> Verdict {
     let verdict = judge(&ledgers(dir), options).unwrap();

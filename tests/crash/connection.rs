@@ -16,19 +16,19 @@ use crate::raw::framed;
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 
 /// A connection to a broker that may crash, so that each call may return an error.
-pub struct Wire {
+pub struct FallibleConnection {
     stream: TcpStream,
     next: i32,
 }
 
-impl Wire {
+impl FallibleConnection {
     /// Connects to the broker at `address`, which is `HOST:PORT`.
-    pub fn to(address: &str) -> io::Result<Wire> {
+    pub fn to(address: &str) -> io::Result<FallibleConnection> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(ANSWER_WITHIN))?;
         stream.set_write_timeout(Some(ANSWER_WITHIN))?;
-        Ok(Wire { stream, next: 0 })
+        Ok(FallibleConnection { stream, next: 0 })
     }
 
     /// Sends a request to the broker without waiting for the response.

@@ -16,18 +16,18 @@ use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 use kafka_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::broker_process::{Node, Whereabouts};
+use crate::broker_process::{BrokerProcess, SharedAddress};
 use crate::calls::topic_name;
-use crate::connection::Wire;
+use crate::connection::FallibleConnection;
 use crate::recorder::Desk;
-pub use final_read::{Damage, read_all};
+pub use final_read::{DamageCounts, read_all};
 
-/// A topic of a crash test, with the number that stands for it in ledgers, the files with the clients' requests and responses.
+/// A topic of a crash test, with the number that stands for it in ledgers.
 #[derive(Clone)]
 pub struct Topic {
     /// The name of the topic on the broker.
     pub name: String,
-    /// The number that stands for the topic in the ledgers, the files with the clients' requests and responses. No other topic of
+    /// The number that stands for the topic in the ledgers. No other topic of
     /// the run has it.
     pub number: u16,
     /// The number of partitions of the topic.
@@ -35,14 +35,13 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// Returns the number of a partition in the ledgers, the files in which the test's clients record their requests and
-    /// responses: the topic's number in the upper 16 bits, the partition's index in the lower 16.
+    /// Returns the number of a partition in the ledgers: the topic's number in the upper 16 bits, the partition's index in the lower 16.
     pub fn partition(&self, partition: u16) -> u32 {
         u32::from(self.number) << 16 | u32::from(partition)
     }
 
     /// Creates the topic on the broker, and returns Kafka's error code.
-    pub fn create(&self, wire: &mut Wire, configs: &[(&str, &str)]) -> io::Result<i16> {
+    pub fn create(&self, connection: &mut FallibleConnection, configs: &[(&str, &str)]) -> io::Result<i16> {
         let text = |text: &str| StrBytes::from_string(text.to_owned());
         let configs = configs
             .iter()
@@ -53,15 +52,15 @@ impl Topic {
             .with_replication_factor(1)
             .with_configs(configs.collect());
         let response =
-            wire.call(7, &CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(20_000))?;
+            connection.call(7, &CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(20_000))?;
         Ok(response.topics[0].error_code)
     }
 
     /// Deletes the topic on the broker, and returns Kafka's error code.
-    pub fn delete(&self, wire: &mut Wire) -> io::Result<i16> {
+    pub fn delete(&self, connection: &mut FallibleConnection) -> io::Result<i16> {
         let request =
             DeleteTopicsRequest::default().with_topic_names(vec![topic_name(&self.name)]).with_timeout_ms(20_000);
-        Ok(wire.call(5, &request)?.responses[0].error_code)
+        Ok(connection.call(5, &request)?.responses[0].error_code)
     }
 }
 
@@ -71,7 +70,7 @@ pub const SMALL_SEGMENTS: &[(&str, &str)] = &[("segment.bytes", "1048576")];
 /// The load of a crash test on one topic: the number of clients of each kind, the size of their batches, and the pause between
 /// two requests.
 #[derive(Clone, Copy)]
-pub struct Shape {
+pub struct LoadShape {
     /// The number of idempotent producers. Each writes to one partition and has up to five batches in flight.
     pub idempotent: u16,
     /// The number of producers that are not idempotent. They have one batch in flight, and every second one uses `acks=1`.
@@ -88,21 +87,36 @@ pub struct Shape {
     pub pace: Duration,
 }
 
-impl Default for Shape {
+impl Default for LoadShape {
     /// Returns a load of small records with four idempotent producers, four others, and two consumers.
-    fn default() -> Shape {
-        Shape { idempotent: 4, plain: 4, consumers: 2, deleters: 0, records_max: 12, value_bytes_max: 288, pace: PACE }
+    fn default() -> LoadShape {
+        LoadShape {
+            idempotent: 4,
+            plain: 4,
+            consumers: 2,
+            deleters: 0,
+            records_max: 12,
+            value_bytes_max: 288,
+            pace: PACE,
+        }
     }
 }
 
-impl Shape {
+impl LoadShape {
     /// A load of small records with two idempotent producers, two others, and one consumer.
-    pub const FEW: Shape =
-        Shape { idempotent: 2, plain: 2, consumers: 1, deleters: 0, records_max: 12, value_bytes_max: 288, pace: PACE };
+    pub const FEW: LoadShape = LoadShape {
+        idempotent: 2,
+        plain: 2,
+        consumers: 1,
+        deleters: 0,
+        records_max: 12,
+        value_bytes_max: 288,
+        pace: PACE,
+    };
 
     /// A small load for a second topic beside the one with the main load: one client of each kind, including one that deletes
     /// records.
-    pub const WITH_DELETIONS: Shape = Shape {
+    pub const WITH_DELETIONS: LoadShape = LoadShape {
         idempotent: 1,
         plain: 1,
         consumers: 1,
@@ -115,40 +129,47 @@ impl Shape {
 
 /// The running clients of a load, each in its own thread.
 pub struct Load {
-    whereabouts: Whereabouts,
+    shared_address: SharedAddress,
     threads: Vec<JoinHandle<u64>>,
 }
 
 impl Load {
     /// Starts the clients of `shape` on a topic. Each records its requests and responses in its own file, which is named for the
     /// client's number. The numbers begin with `first_client`, and `seed` determines the clients' random choices.
-    pub fn start(node: &Node, desk: &Desk, topic: &Topic, shape: Shape, first_client: u16, seed: u64) -> Load {
-        let whereabouts = node.whereabouts();
-        whereabouts.go_on();
+    pub fn start(
+        node: &BrokerProcess,
+        desk: &Desk,
+        topic: &Topic,
+        shape: LoadShape,
+        first_client: u16,
+        seed: u64,
+    ) -> Load {
+        let shared_address = node.shared_address();
+        shared_address.go_on();
         let mut threads = Vec::new();
         let clients = shape.idempotent + shape.plain + shape.consumers + shape.deleters;
         for nth in 0..clients {
-            let (topic, whereabouts, pen) = (topic.clone(), whereabouts.clone(), desk.pen(first_client + nth));
+            let (topic, shared_address, pen) = (topic.clone(), shared_address.clone(), desk.pen(first_client + nth));
             let seed = seed ^ u64::from(first_client + nth);
             threads.push(thread::spawn(move || {
                 if nth < shape.idempotent {
-                    idempotent_producer::run(&whereabouts, pen, &topic, nth % topic.partitions, shape, seed)
+                    idempotent_producer::run(&shared_address, pen, &topic, nth % topic.partitions, shape, seed)
                 } else if nth < shape.idempotent + shape.plain {
-                    plain_producer::run(&whereabouts, pen, &topic, shape, seed)
+                    plain_producer::run(&shared_address, pen, &topic, shape, seed)
                 } else if nth >= clients - shape.deleters {
-                    record_deleter::run(&whereabouts, pen, &topic, seed)
+                    record_deleter::run(&shared_address, pen, &topic, seed)
                 } else {
-                    consumer::run(&whereabouts, pen, &topic, seed)
+                    consumer::run(&shared_address, pen, &topic, seed)
                 }
             }));
         }
-        Load { whereabouts, threads }
+        Load { shared_address, threads }
     }
 
     /// Stops all clients. Returns how often idempotent producers needed a new producer id because the broker no longer knew their
     /// sequence numbers.
     pub fn stop(self) -> u64 {
-        self.whereabouts.stop();
+        self.shared_address.stop();
         self.threads.into_iter().map(|thread| thread.join().expect("a client failed")).sum()
     }
 }

@@ -24,7 +24,7 @@ impl Image {
     /// Creates and mounts a filesystem of `bytes` bytes. The error is the reason why this machine cannot do that.
     pub fn mount(bytes: u64) -> Result<Image, String> {
         if !rustix::process::geteuid().is_root() {
-            return Err("not root".to_owned());
+            return Err("only root can mount a filesystem".to_owned());
         }
         let home = tempfile::Builder::new().prefix("ottla-image-").tempdir().map_err(|error| error.to_string())?;
         let mut image = Image { device: None, mounted: false, home };
@@ -52,6 +52,7 @@ impl Image {
             .stdout(Stdio::piped())
             .spawn()
             .expect("perl is there");
+        // Perl starts before the time is noted, so that as little as possible lies between the note and the cut.
         let mut ready = [0; 6];
         perl.stdout.take().expect("piped").read_exact(&mut ready).expect("the filesystem is mounted");
         note();

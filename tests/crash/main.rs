@@ -4,13 +4,16 @@
 //!
 //! - `OTTLA_CRASH_CYCLES=N` sets the length of each campaign to N cycles. By default it is as long as CI has time for.
 //! - `OTTLA_SEED=N` repeats the random choices of a run, which prints its seed. The timing of the system isn't repeated.
-//! - A test that needs root, loop devices or strace prints `skipped:` with the reason if they are missing.
+//! - The campaigns are extended tests. One that lacks root, loop devices or strace is reported as not run, and fails with `CI=true`.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
     clippy::print_stderr,
     reason = "the tests are the outside world: they open files, sockets and clocks themselves"
 )]
+
+#[macro_use]
+extern crate testkit;
 
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
 #[path = "../e2e/support/batch.rs"]
@@ -39,3 +42,7 @@ mod process_kills;
 mod random;
 mod recorder;
 mod syscall_errors;
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -1,25 +1,27 @@
-//! Faults that tests plant into the ledgers (the clients' requests and responses) of a real run. The verdict must find each of
+//! Faults that tests plant into the ledgers of a real run. The verdict must find each of
 //! them, or it would be worth nothing.
 
 use std::path::Path;
-use std::thread::park_timeout;
 use std::time::Duration;
 
 use verdict::{Entry, Event, Kind, Ledger, Options, Phase, ViolationClass, judge};
 
-use crate::broker_process::Node;
+use crate::broker_process::BrokerProcess;
 use crate::campaign::{expect_valid, ledgers, seed};
-use crate::connection::Wire;
-use crate::load::{Load, Shape, Topic, read_all};
+use crate::connection::FallibleConnection;
+use crate::load::{Load, LoadShape, Topic, read_all};
 use crate::recorder::Desk;
+
+/// A slow load, because the history is judged once for each planted violation. Consumers keep up with it on a busy machine.
+const SHAPE: LoadShape = LoadShape { consumers: 2, pace: Duration::from_millis(50), ..LoadShape::FEW };
 
 type History = Vec<Vec<(Event, Vec<Entry>)>>;
 
 /// A fault that a broker could have, which a test plants into recorded requests and responses: its name, the class of violation
 /// that the verdict must report, and the function that changes the records.
-type Bug = (&'static str, ViolationClass, fn(&mut History));
+type PlantedViolation = (&'static str, ViolationClass, fn(&mut History));
 
-const BUGS: &[Bug] = &[
+const BUGS: &[PlantedViolation] = &[
     ("lost the tail of a partition", ViolationClass::LostWrite, |history| {
         let last = finals(history).last().expect("something was read");
         last.1.truncate(last.1.len() - 1);
@@ -100,6 +102,22 @@ fn polls(history: &mut History) -> impl DoubleEndedIterator<Item = &mut (Event, 
     events(history).filter(|(event, entries)| event.kind == Kind::Poll && entries.len() > 1)
 }
 
+/// Returns whether the process `incarnation` has answered all kinds of operations into which violations are planted.
+fn has_all_operations(history: &History, incarnation: u16) -> bool {
+    let count = |ledger: &[(Event, Vec<Entry>)], is_wanted: &dyn Fn(&Event) -> bool| {
+        let answered = ledger.iter().filter(|(event, _)| event.incarnation == incarnation && event.phase == Phase::Ok);
+        answered.filter(|(event, _)| is_wanted(event)).count()
+    };
+    let producers = history.iter().filter(|ledger| count(ledger, &|event| event.kind == Kind::Send) > 10);
+    let consumers = history.iter().filter(|ledger| {
+        count(ledger, &|event| event.kind == Kind::Poll && event.count > 1) > 4
+            && count(ledger, &|event| is_list(event, -1) && event.offset > 0) > 1
+            && count(ledger, &|event| is_list(event, 0) && event.offset >= 0) > 0
+    });
+    producers.count() == usize::from(SHAPE.idempotent + SHAPE.plain)
+        && consumers.count() == usize::from(SHAPE.consumers)
+}
+
 fn read(dir: &Path) -> History {
     let all = ledgers(dir).into_iter().map(|ledger| {
         let (mut reader, mut events) = (ledger.open().unwrap(), Vec::new());
@@ -118,18 +136,18 @@ fn each_planted_bug_is_found() {
     let dir = home.path().join("ledgers");
     std::fs::create_dir(&dir).unwrap();
     let desk = Desk::new(&dir);
-    let mut node = Node::new(&home.path().join("data"), &[], home.path(), &desk);
+    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &desk);
     node.start();
     let topic = Topic { name: "planted".to_owned(), number: 1, partitions: 2 };
-    assert_eq!(topic.create(&mut Wire::to(&node.address()).unwrap(), &[]).unwrap(), 0);
-    let load = Load::start(&node, &desk, &topic, Shape::default(), 1, seed);
-    park_timeout(Duration::from_millis(500));
+    assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), &[]).unwrap(), 0);
+    let load = Load::start(&node, &desk, &topic, SHAPE, 1, seed);
+    testkit::wait_until("the clients have used the broker", || has_all_operations(&read(&dir), node.incarnation()));
     node.kill(Kind::Kill);
     node.start();
-    park_timeout(Duration::from_millis(500));
+    testkit::wait_until("the clients have used the broker", || has_all_operations(&read(&dir), node.incarnation()));
     load.stop();
     let mut pen = desk.pen(50_000);
-    read_all(&mut Wire::to(&node.address()).unwrap(), &mut pen, &topic, node.incarnation()).unwrap();
+    read_all(&mut FallibleConnection::to(&node.address()).unwrap(), &mut pen, &topic, node.incarnation()).unwrap();
     drop((node, pen));
 
     expect_valid("planted", &dir, &Options::default());

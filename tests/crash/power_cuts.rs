@@ -7,18 +7,18 @@ mod recovery_points;
 mod reordered_writeback;
 
 use std::path::Path;
-use std::thread::{self, JoinHandle, park_timeout};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use verdict::{Durability, Kind, Options};
 
-use crate::broker_process::{Node, Whereabouts};
-use crate::campaign::{Random, cycles, expect_valid, has_durable, percentile, seed};
-use crate::connection::Wire;
-use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
+use crate::broker_process::{BrokerProcess, SharedAddress};
+use crate::campaign::{Random, cycles, expect_valid, percentile, seed};
+use crate::connection::FallibleConnection;
+use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
 use crate::loop_filesystem::Image;
 use crate::recorder::Desk;
-use reordered_writeback::WrittenEarly;
+use reordered_writeback::ReorderedWriteback;
 
 const CYCLES: usize = 20;
 const IMAGE_BYTES: u64 = 1 << 30;
@@ -30,43 +30,36 @@ const RECOVERY_MS_SPREAD: u64 = 40;
 /// The time in nanoseconds after the last start of the broker within which each client must succeed with a request.
 const PROGRESS_NS: u64 = 30_000_000_000;
 
-#[test]
+#[test(long, needs_root)]
 fn a_power_cut_takes_nothing_that_was_acknowledged_in_durable_mode() {
-    if !has_durable() {
-        eprintln!("skipped: this broker has no --durable");
-        return;
-    }
     campaign("power-durable", &["--durable"], Durability::Synced);
 }
 
-#[test]
+#[test(long, needs_root)]
 fn a_power_cut_takes_at_most_a_tail_of_each_partition_from_the_page_cache() {
     campaign("power-cached", &[], Durability::PageCache);
 }
 
 fn campaign(name: &str, options: &[&str], durability: Durability) {
-    let mut image = match Image::mount(IMAGE_BYTES) {
-        Ok(image) => image,
-        Err(reason) => return eprintln!("skipped: {reason}"),
-    };
+    let mut image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let (seed, home) = (seed(name), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
     let desk = Desk::new(&ledgers);
-    let mut node = Node::new(&image.mount_point().join("data"), options, home.path(), &desk);
+    let mut node = BrokerProcess::new(&image.mount_point().join("data"), options, home.path(), &desk);
     node.start();
     let topic = Topic { name: "cuts".to_owned(), number: 1, partitions: 4 };
     let deleted = Topic { name: "deleted".to_owned(), number: 2, partitions: 1 };
-    let mut wire = Wire::to(&node.address()).unwrap();
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
     for topic in [&topic, &deleted] {
-        assert_eq!(topic.create(&mut wire, SMALL_SEGMENTS).unwrap(), 0);
+        assert_eq!(topic.create(&mut connection, SMALL_SEGMENTS).unwrap(), 0);
     }
 
     let loads = [
-        Load::start(&node, &desk, &topic, Shape::default(), 1, seed),
-        Load::start(&node, &desk, &deleted, Shape::WITH_DELETIONS, 101, seed),
+        Load::start(&node, &desk, &topic, LoadShape::default(), 1, seed),
+        Load::start(&node, &desk, &deleted, LoadShape::WITH_DELETIONS, 101, seed),
     ];
-    let churn = churn(node.whereabouts());
+    let churn = churn(node.shared_address());
     cuts(&mut node, &mut image, &mut Random(seed));
     // A producer may need a new producer id if the power failed before its last acknowledgement arrived.
     for load in loads {
@@ -81,41 +74,50 @@ fn campaign(name: &str, options: &[&str], durability: Durability) {
 
 /// Cuts the power of a running broker again and again, sometimes a second time while it recovers, and starts it after each power
 /// failure. Returns how many logs with flushed records were checked in total.
-fn cuts(node: &mut Node, image: &mut Image, random: &mut Random) -> usize {
+fn cuts(node: &mut BrokerProcess, image: &mut Image, random: &mut Random) -> usize {
     let mut checked = 0;
-    let early = WrittenEarly::start(&image.mount_point().join("data"));
+    let writeback = ReorderedWriteback::start(&image.mount_point().join("data"));
     for _ in 0..cycles(CYCLES) {
-        park_timeout(Duration::from_millis(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD)));
-        checked += cut(node, image, &early);
+        let pause = Duration::from_millis(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD));
+        testkit::pass_time(pause, "the power fails at a random moment of the load");
+        checked += cut(node, image, &writeback);
         if random.below(CUTS_PER_DOUBLE) == 0 {
-            node.start_blindly();
-            park_timeout(Duration::from_millis(random.below(RECOVERY_MS_SPREAD)));
-            checked += cut(node, image, &early);
+            node.start_without_waiting();
+            let pause = Duration::from_millis(random.below(RECOVERY_MS_SPREAD));
+            testkit::pass_time(pause, "the power fails at a random moment of the recovery");
+            checked += cut(node, image, &writeback);
         }
         node.start();
     }
-    park_timeout(Duration::from_millis(LOAD_MS_MIN));
+    testkit::pass_time(Duration::from_millis(LOAD_MS_MIN), "the load runs on the recovered broker");
     checked
 }
 
 /// Cuts the power of the filesystem, kills the broker, mounts the filesystem again, and checks that all flushed records are
-/// there. `early` is the thread that syncs the newest segments, which must not have files open meanwhile. Returns the number of
+/// there. `writeback` is the thread that syncs the newest segments, which must not have files open meanwhile. Returns the number of
 /// checked logs.
-fn cut(node: &mut Node, image: &mut Image, early: &WrittenEarly) -> usize {
+fn cut(node: &mut BrokerProcess, image: &mut Image, writeback: &ReorderedWriteback) -> usize {
+    // The filesystem fails before the process dies, so that the cut can hit any write or sync that is under way.
     image.cut_power(|| node.note_power_cut());
     node.kill(Kind::PowerCut);
-    let _nothing_is_open = early.lock();
+    let _nothing_is_open = writeback.lock();
     image.reboot();
     recovery_points::check(&image.mount_point().join("data"))
 }
 
 /// Reads all records of `topics` from the broker, and fails if one is damaged. The responses are recorded for the verdict in the
 /// file of the client with the number `client`.
-fn read(node: &Node, desk: &Desk, client: u16, topics: &[&Topic]) {
-    let (mut wire, mut pen) = (Wire::to(&node.address()).unwrap(), desk.pen(client));
+fn read(node: &BrokerProcess, desk: &Desk, client: u16, topics: &[&Topic]) {
+    let (mut connection, mut pen) = (FallibleConnection::to(&node.address()).unwrap(), desk.pen(client));
     for topic in topics {
-        let damage = read_all(&mut wire, &mut pen, topic, node.incarnation()).unwrap();
-        assert_eq!(damage, Damage::default(), "{} has damaged records:\n{}", topic.name, node.lines_with("damaged"));
+        let damage = read_all(&mut connection, &mut pen, topic, node.incarnation()).unwrap();
+        assert_eq!(
+            damage,
+            DamageCounts::default(),
+            "{} has damaged records:\n{}",
+            topic.name,
+            node.lines_with("damaged")
+        );
     }
 }
 
@@ -126,28 +128,28 @@ fn judge(name: &str, ledgers: &Path, durability: Durability, retention: bool) ->
     expect_valid(name, ledgers, &options)
 }
 
-fn tell_starts(name: &str, node: &mut Node) {
+fn tell_starts(name: &str, node: &mut BrokerProcess) {
     let (p50, p99) = (percentile(&mut node.starts_us, 50), percentile(&mut node.starts_us, 99));
     eprintln!("{name}: ready again after p50 {:.1} ms, p99 {:.1} ms", p50 as f64 / 1e3, p99 as f64 / 1e3);
 }
 
 /// Starts a thread that creates and deletes topics until the test stops all clients, so that the power also fails during these
 /// operations.
-fn churn(whereabouts: Whereabouts) -> JoinHandle<()> {
+fn churn(shared_address: SharedAddress) -> JoinHandle<()> {
     thread::spawn(move || {
         let mut number = 0;
-        while let Some((address, _)) = whereabouts.find() {
-            let Ok(mut wire) = Wire::to(&address) else {
-                whereabouts.pause(Duration::from_millis(5));
+        while let Some((address, _)) = shared_address.find() {
+            let Ok(mut connection) = FallibleConnection::to(&address) else {
+                shared_address.pause(Duration::from_millis(5));
                 continue;
             };
-            while !whereabouts.is_stopped() {
+            while !shared_address.is_stopped() {
                 number += 1;
                 let topic = Topic { name: format!("churn-{number}"), number, partitions: 2 };
-                if topic.create(&mut wire, &[]).is_err() || topic.delete(&mut wire).is_err() {
+                if topic.create(&mut connection, &[]).is_err() || topic.delete(&mut connection).is_err() {
                     break;
                 }
-                whereabouts.pause(Duration::from_millis(30));
+                shared_address.pause(Duration::from_millis(30));
             }
         }
     })

@@ -1,15 +1,14 @@
 //! Tests in which `kill -9` ends the broker under load. The page cache outlives the process, so no record may be lost, duplicated
 //! or moved.
 
-use std::thread::park_timeout;
 use std::time::Duration;
 
 use verdict::{Kind, Options};
 
-use crate::broker_process::Node;
+use crate::broker_process::BrokerProcess;
 use crate::campaign::{Random, cycles, expect_valid, percentile, seed};
-use crate::connection::Wire;
-use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
+use crate::connection::FallibleConnection;
+use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
 use crate::recorder::Desk;
 
 const CYCLES: usize = 100;
@@ -18,38 +17,39 @@ const LOAD_MS_SPREAD: u64 = 300;
 /// The time in nanoseconds after the last start of the broker within which each client must succeed with a request.
 const PROGRESS_NS: u64 = 30_000_000_000;
 
-#[test]
+#[test(long)]
 fn a_hundred_kills_under_load_lose_duplicate_or_move_no_record() {
     let seed = seed("kill");
     let (mut random, home) = (Random(seed), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
     let desk = Desk::new(&ledgers);
-    let mut node = Node::new(&home.path().join("data"), &[], home.path(), &desk);
+    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &desk);
     node.start();
     let topic = Topic { name: "kills".to_owned(), number: 1, partitions: 4 };
-    let mut wire = Wire::to(&node.address()).unwrap();
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
     let deleted = Topic { name: "deleted".to_owned(), number: 2, partitions: 1 };
     for topic in [&topic, &deleted] {
-        assert_eq!(topic.create(&mut wire, SMALL_SEGMENTS).unwrap(), 0);
+        assert_eq!(topic.create(&mut connection, SMALL_SEGMENTS).unwrap(), 0);
     }
 
-    let load = Load::start(&node, &desk, &topic, Shape::default(), 1, seed);
-    let deletions = Load::start(&node, &desk, &deleted, Shape::WITH_DELETIONS, 101, seed);
+    let load = Load::start(&node, &desk, &topic, LoadShape::default(), 1, seed);
+    let deletions = Load::start(&node, &desk, &deleted, LoadShape::WITH_DELETIONS, 101, seed);
     for _ in 0..cycles(CYCLES) {
-        park_timeout(Duration::from_millis(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD)));
+        let pause = Duration::from_millis(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD));
+        testkit::pass_time(pause, "the kill strikes at a random moment of the load");
         node.kill(Kind::Kill);
         node.start();
     }
-    park_timeout(Duration::from_millis(LOAD_MS_MIN));
+    testkit::pass_time(Duration::from_millis(LOAD_MS_MIN), "the load runs on the recovered broker");
     assert_eq!(load.stop() + deletions.stop(), 0, "the broker has lost the sequence numbers of a producer");
-    let mut wire = Wire::to(&node.address()).unwrap();
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
     let mut pen = desk.pen(50_000);
     for topic in [&topic, &deleted] {
-        let damage = read_all(&mut wire, &mut pen, topic, node.incarnation()).unwrap();
-        assert_eq!(damage, Damage::default());
+        let damage = read_all(&mut connection, &mut pen, topic, node.incarnation()).unwrap();
+        assert_eq!(damage, DamageCounts::default());
     }
-    let (_, start, _) = wire.list_offsets(&deleted.name, 0, -2).unwrap();
+    let (_, start, _) = connection.list_offsets(&deleted.name, 0, -2).unwrap();
     assert!(start > 0, "records are deleted");
     drop(pen);
     node.assert_no_panic();

@@ -1,4 +1,4 @@
-//! The writer of a client's ledger, the file with its requests and responses. It adds numbers and times to the events, and syncs
+//! The writer of a client's ledger. It adds numbers and times to the events, and syncs
 //! the file every 100 ms.
 
 use std::path::Path;
@@ -8,8 +8,7 @@ use verdict::{Entry, Event, Kind, LedgerWriter, Phase};
 
 const SYNC_EVERY: Duration = Duration::from_millis(100);
 
-/// The clock and the directory that all ledgers of a crash test share. A ledger is the file with the requests and responses of
-/// one client.
+/// The clock and the directory that all ledgers of a crash test share.
 #[derive(Clone)]
 pub struct Desk {
     began: Instant,
@@ -18,25 +17,25 @@ pub struct Desk {
 }
 
 impl Desk {
-    /// Starts the clock of a run whose ledgers (the clients' requests and responses) go to `dir`.
+    /// Starts the clock of a run whose ledgers go to `dir`.
     pub fn new(dir: &Path) -> Desk {
         Desk { began: Instant::now(), ahead: Duration::ZERO, dir: dir.to_owned() }
     }
 
-    /// Returns the desk for a second run in `dir`, the directory of an earlier one, whose files with requests and responses are
+    /// Returns the desk for a second run in `dir`, the directory of an earlier one, whose ledgers are
     /// kept. The new clock starts a day later than the earlier one, so that all events are in order.
     pub fn later(dir: &Path) -> Desk {
         let a_day = Duration::from_secs(86_400);
         Desk { ahead: a_day, ..Desk::new(dir) }
     }
 
-    /// Returns a desk with the clock of this one for ledgers (the clients' requests and responses) in `dir`, which are judged
+    /// Returns a desk with the clock of this one for ledgers in `dir`, which are judged
     /// separately.
     pub fn beside(&self, dir: &Path) -> Desk {
         Desk { dir: dir.to_owned(), ..self.clone() }
     }
 
-    /// Creates the ledger (the file with the requests and responses) of the client with the number `client`, and returns its
+    /// Creates the ledger of the client with the number `client`, and returns its
     /// writer.
     pub fn pen(&self, client: u16) -> Pen {
         let writer = LedgerWriter::create(&self.dir.join(format!("client-{client:05}"))).unwrap();
@@ -66,7 +65,7 @@ impl Pen {
         Event { partition, incarnation, ..Event::new(kind, phase) }
     }
 
-    /// Writes an event with the current time to the client's ledger, the file with its requests and responses. The start of an
+    /// Writes an event with the current time to the client's ledger. The start of an
     /// operation (`Phase::Invoke`) gets the next operation number.
     pub fn write(&mut self, mut event: Event, entries: &[Entry]) {
         if event.phase == Phase::Invoke {

@@ -1,32 +1,30 @@
-//! Tests in which strace makes the n-th system call of one kind fail in the release binary. The broker must never panic, and
+//! Tests in which strace makes the n-th system call of one kind fail in the broker. The broker must never panic, and
 //! after a start without faults no acknowledged record may be missing.
 
 use std::fmt;
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
 use verdict::{Kind, Options};
 
-use crate::broker_process::Node;
-use crate::campaign::{Random, cycles, expect_valid, has_durable, seed};
-use crate::connection::Wire;
-use crate::load::{Damage, Load, SMALL_SEGMENTS, Shape, Topic, read_all};
+use crate::broker_process::BrokerProcess;
+use crate::campaign::{Random, cycles, expect_valid, seed};
+use crate::connection::FallibleConnection;
+use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
 use crate::recorder::Desk;
 
 const CASES: usize = 80;
 const SYNC_CASES: usize = 24;
-const LOAD_MS: u64 = 250;
+const LOAD_TIME: Duration = Duration::from_millis(250);
 /// The number of calls, by system call, that the dynamic loader and Rust's runtime make before any code of the broker runs. Tests
 /// make only later calls fail.
 const FOREIGN_CALLS: &[(&str, u64)] = &[("openat", 11), ("pread64", 2), ("read", 20)];
-const LOGGED_WITHIN: Duration = Duration::from_secs(5);
 
 /// A list of system calls, each with the number of times that a thread makes it in a test run, roughly, and the errors to inject.
-type Calls = &'static [(&'static str, u64, &'static [&'static str])];
+type SystemCalls = &'static [(&'static str, u64, &'static [&'static str])];
 
-const CALLS: Calls = &[
+const CALLS: SystemCalls = &[
     ("pwritev", 40, &["EIO", "ENOSPC", "EDQUOT", "EINTR"]),
     ("pwritev", 40, &["EIO", "ENOSPC", "EDQUOT", "EINTR"]),
     ("fdatasync", 8, &["EIO", "ENOSPC"]),
@@ -43,46 +41,43 @@ const CALLS: Calls = &[
     ("statx", 20, &["EIO"]),
     ("epoll_wait", 40, &["EINTR"]),
 ];
-const SYNCS: Calls = &[("fdatasync", 30, &["EIO"]), ("fsync", 20, &["EIO"]), ("syncfs", 1, &["EIO"])];
+const SYNCS: SystemCalls = &[("fdatasync", 30, &["EIO"]), ("fsync", 20, &["EIO"]), ("syncfs", 1, &["EIO"])];
 /// System calls whose failure the broker must report: the operation did not happen, and the broker doesn't retry it.
 const REPORTED: &[&str] = &["pwritev", "fdatasync", "fsync", "syncfs", "ftruncate"];
 
-#[test]
+#[test(long, needs_tools)]
 fn a_refused_system_call_is_neither_a_panic_nor_a_lost_record() {
     campaign("inject", &[], CALLS, CASES);
 }
 
-#[test]
+#[test(long, needs_tools)]
 fn a_failed_sync_is_logged_and_acknowledges_no_record_in_durable_mode() {
-    if !has_durable() {
-        return eprintln!("skipped: this broker has no --durable");
-    }
     campaign("inject-durable", &["--durable"], SYNCS, SYNC_CASES);
 }
 
-fn campaign(name: &str, options: &[&str], calls: Calls, in_ci: usize) {
-    if let Err(reason) = strace_works() {
-        return eprintln!("skipped: {reason}");
-    }
+fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
+    // A container may have strace but forbid tracing.
+    testkit::require(Command::new("strace").args(["-o", "/dev/null", "true"]));
     let seed = seed(name);
     let (mut random, home) = (Random(seed), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
     let desk = Desk::new(&ledgers);
-    let mut node = Node::new(&home.path().join("data"), options, home.path(), &desk);
+    let mut node = BrokerProcess::new(&home.path().join("data"), options, home.path(), &desk);
     node.start();
     let topic = Topic { name: "inject".to_owned(), number: 1, partitions: 2 };
-    assert_eq!(topic.create(&mut Wire::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
-    let load = Load::start(&node, &desk, &topic, Shape::FEW, 1, seed);
+    assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
+    let load = Load::start(&node, &desk, &topic, LoadShape::FEW, 1, seed);
     let (mut not_started, mut injected) = (0, 0);
     for _ in 0..cycles(in_ci) {
         node.kill(Kind::Kill);
-        let (case, trace) = (Case::choose(calls, &mut random), home.path().join("trace"));
+        let (case, trace) = (InjectedError::choose(calls, &mut random), home.path().join("trace"));
         let started = node.try_start(&case.wrapper(&trace)).is_ok();
         if started {
             // The creation and deletion of a topic need metadata, directories and files.
-            let _ = Wire::to(&node.address()).and_then(|mut wire| churn(&mut wire, random.below(1 << 32)));
-            park_timeout(Duration::from_millis(LOAD_MS));
+            let _ = FallibleConnection::to(&node.address())
+                .and_then(|mut connection| churn(&mut connection, random.below(1 << 32)));
+            testkit::pass_time(LOAD_TIME, "the load runs while the call may fail");
         } else {
             not_started += 1;
         }
@@ -97,14 +92,15 @@ fn campaign(name: &str, options: &[&str], calls: Calls, in_ci: usize) {
         node.kill(Kind::Kill);
         node.start();
     }
-    park_timeout(Duration::from_millis(LOAD_MS));
+    testkit::pass_time(LOAD_TIME, "the load runs on the broker without faults");
     load.stop();
-    let mut wire = Wire::to(&node.address()).unwrap();
-    let damage = read_all(&mut wire, &mut desk.pen(50_000), &topic, node.incarnation()).unwrap();
-    assert_eq!(damage, Damage::default());
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
+    let damage = read_all(&mut connection, &mut desk.pen(50_000), &topic, node.incarnation()).unwrap();
+    assert_eq!(damage, DamageCounts::default());
     node.assert_no_panic();
     expect_valid(name, &ledgers, &Options::default());
     eprintln!("{name}: {injected} faults injected, {not_started} starts failed because of them");
+    assert!(injected > 0 || cycles(in_ci) < in_ci, "strace made no call fail, so nothing was tested");
 }
 
 /// Finds the system call that strace made fail in its output, and returns it with its arguments. If calls of other threads came
@@ -118,40 +114,36 @@ fn injected_call(trace: &str) -> Option<String> {
     Some(format!("{}{}", begun.unwrap_or(&""), lines[at]))
 }
 
-/// Waits until the broker has logged an error after strace made a system call fail. Fails if there is none within
-/// [`LOGGED_WITHIN`]; `fault` describes the failed call in the message.
-fn await_logged_error(node: &Node, fault: &str) {
-    let began = Instant::now();
+/// Waits until the broker has logged an error after strace made a system call fail. `fault` describes the failed call in the message.
+fn await_logged_error(node: &BrokerProcess, fault: &str) {
     let is_error =
         |line: &str| line.contains("error=") || line.starts_with("error:") || line.contains("the disk is full");
-    while !node.said().lines().any(is_error) {
-        assert!(began.elapsed() < LOGGED_WITHIN, "the broker logged no error for {fault}:\n{}", node.said());
-        park_timeout(Duration::from_millis(10));
-    }
+    let logged = testkit::poll(testkit::PATIENCE, || node.stderr_since_start().lines().any(is_error).then_some(()));
+    assert!(logged.is_some(), "the broker logged no error for {fault}:\n{}", node.stderr_since_start());
 }
 
-fn churn(wire: &mut Wire, number: u64) -> std::io::Result<()> {
+fn churn(connection: &mut FallibleConnection, number: u64) -> std::io::Result<()> {
     let topic = Topic { name: format!("churn-{number}"), number: 2, partitions: 1 };
-    topic.create(wire, &[])?;
-    topic.delete(wire).map(drop)
+    topic.create(connection, &[])?;
+    topic.delete(connection).map(drop)
 }
 
 /// A failure that strace injects into the broker: the name of a system call, the error that the call returns, and the number of
 /// the call that fails.
-struct Case {
+struct InjectedError {
     call: &'static str,
     error: &'static str,
     nth: u64,
 }
 
-impl Case {
-    fn choose(calls: Calls, random: &mut Random) -> Case {
+impl InjectedError {
+    fn choose(calls: SystemCalls, random: &mut Random) -> InjectedError {
         let (call, often, errors) = calls[random.below(calls.len() as u64) as usize];
         let error = errors[random.below(errors.len() as u64) as usize];
         // Small numbers are more likely, because the broker makes few calls when it starts and recovers.
         let bound = 1 + random.below(often);
         let foreign = FOREIGN_CALLS.iter().find(|(foreign, _)| *foreign == call).map_or(0, |(_, calls)| *calls);
-        Case { call, error, nth: foreign + 1 + random.below(bound) }
+        InjectedError { call, error, nth: foreign + 1 + random.below(bound) }
     }
 
     /// Returns whether the broker must report the fault, which strace printed as `fault`. It needn't if it can retry an
@@ -169,18 +161,8 @@ impl Case {
     }
 }
 
-impl fmt::Display for Case {
+impl fmt::Display for InjectedError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:error={}:when={}", self.call, self.error, self.nth)
-    }
-}
-
-fn strace_works() -> Result<(), String> {
-    let mut command = Command::new("strace");
-    command.args(["-o", "/dev/null", "true"]).stdout(Stdio::null()).stderr(Stdio::null());
-    match command.status() {
-        Ok(status) if status.success() && Path::new("/proc/self/task").exists() => Ok(()),
-        Ok(status) => Err(format!("strace cannot trace: {status}")),
-        Err(error) => Err(format!("strace: {error}")),
     }
 }

@@ -19,11 +19,11 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use super::topics::created;
-use super::{Case, case, text, topic};
+use super::{RequestCase, case, text, topic};
 
 const TOPIC: &str = "administered";
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![created(TOPIC, 2, &[])];
     [directories(), elections(), acls(), quotas_users_and_reassignments(), quorum(), features(), telemetry()]
         .into_iter()
@@ -31,7 +31,7 @@ pub fn cases() -> Vec<Case> {
     cases
 }
 
-fn directories() -> Vec<Case> {
+fn directories() -> Vec<RequestCase> {
     let of = |topics: Option<Vec<(&str, Vec<i32>)>>| {
         let one = |(name, partitions): (&str, Vec<i32>)| {
             DescribableLogDirTopic::default().with_topic(topic(name)).with_partitions(partitions)
@@ -47,7 +47,7 @@ fn directories() -> Vec<Case> {
     ]
 }
 
-fn elections() -> Vec<Case> {
+fn elections() -> Vec<RequestCase> {
     let of = |kind: i8, topics: Option<Vec<(&str, Vec<i32>)>>| {
         let one = |(name, partitions): (&str, Vec<i32>)| {
             TopicPartitions::default().with_topic(topic(name)).with_partitions(partitions)
@@ -67,7 +67,7 @@ fn elections() -> Vec<Case> {
     ]
 }
 
-fn acls() -> Vec<Case> {
+fn acls() -> Vec<RequestCase> {
     let creation = || {
         AclCreation::default()
             .with_resource_type(2)
@@ -98,7 +98,7 @@ fn acls() -> Vec<Case> {
     ]
 }
 
-fn quotas_users_and_reassignments() -> Vec<Case> {
+fn quotas_users_and_reassignments() -> Vec<RequestCase> {
     let component =
         |kind: &str, match_type| ComponentData::default().with_entity_type(text(kind)).with_match_type(match_type);
     let quotas = |components| {
@@ -146,7 +146,7 @@ fn quotas_users_and_reassignments() -> Vec<Case> {
     ]
 }
 
-fn quorum() -> Vec<Case> {
+fn quorum() -> Vec<RequestCase> {
     let of = |name: &str, partition| {
         let partition = PartitionData::default().with_partition_index(partition);
         let topic = TopicData::default().with_topic_name(topic(name)).with_partitions(vec![partition]);
@@ -159,7 +159,7 @@ fn quorum() -> Vec<Case> {
     ]
 }
 
-fn features() -> Vec<Case> {
+fn features() -> Vec<RequestCase> {
     let of = |name: &str, level: i16, kind: i8, validate: bool| {
         let update = FeatureUpdateKey::default().with_feature(text(name)).with_max_version_level(level);
         let update = if kind == 1 { update } else { update.with_upgrade_type(kind) };
@@ -180,7 +180,7 @@ fn features() -> Vec<Case> {
     ]
 }
 
-fn telemetry() -> Vec<Case> {
+fn telemetry() -> Vec<RequestCase> {
     let id = Uuid::from_u128(99 << 70);
     vec![
         case("subscriptions of a client", 0..=0, move |_, _| {

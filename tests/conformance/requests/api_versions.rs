@@ -3,9 +3,9 @@
 
 use kafka_protocol::messages::{ApiVersionsRequest, RequestKind, ResponseKind};
 
-use super::{Case, body, case, groups, text};
+use super::{RequestCase, body, case, groups, text};
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     vec![
         case("what is served", 0..=4, |v, _| asked(v, "words", "1.0")),
         case("a software name that is empty", 3..=4, |v, _| asked(v, "", "1.0")),

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
 };
 
 use super::topics::created;
-use super::{Case, case, text};
+use super::{RequestCase, case, text};
 
 const UNKNOWN: i8 = 0;
 const TOPIC: i8 = 2;
@@ -24,13 +24,13 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![created("config", 1, &[("retention.ms", "5000000")])];
     [described(), altered(), replaced(), listed()].into_iter().for_each(|more| cases.extend(more));
     cases
 }
 
-fn described() -> Vec<Case> {
+fn described() -> Vec<RequestCase> {
     let resources: &[(&str, i8, &'static str)] = &[
         ("a topic", TOPIC, "config"),
         ("a topic that is not there", TOPIC, "nothing"),
@@ -53,7 +53,7 @@ fn described() -> Vec<Case> {
     let of = |&(name, kind, resource): &(&str, i8, &'static str)| {
         case(format!("describe {name}"), 1..=4, move |_, _| describe(kind, resource, None, true))
     };
-    let mut cases: Vec<Case> = resources.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = resources.iter().map(of).collect();
     cases.extend([
         case("describe one key", 1..=4, |_, _| describe(TOPIC, "config", Some(&["retention.ms"]), true)),
         case("describe one key without synonyms", 1..=4, |_, _| {
@@ -94,9 +94,9 @@ fn described() -> Vec<Case> {
 
 /// A request that changes one config on both brokers: the request's name, the type and the name of the resource (such as a
 /// topic), the config's key, the operation (such as `SET`) and the value.
-type Change = (&'static str, i8, &'static str, &'static str, i8, Option<&'static str>);
+type ConfigChange = (&'static str, i8, &'static str, &'static str, i8, Option<&'static str>);
 
-const CHANGES: &[Change] = &[
+const CHANGES: &[ConfigChange] = &[
     ("set", TOPIC, "config", "retention.ms", SET, Some("6000000")),
     ("set to null", TOPIC, "config", "retention.ms", SET, None),
     ("set to nothing", TOPIC, "config", "retention.ms", SET, Some("")),
@@ -142,13 +142,13 @@ const CHANGES: &[Change] = &[
     ("set of a logger of another broker", LOGGER, "9", "root", SET, Some("INFO")),
 ];
 
-fn altered() -> Vec<Case> {
-    let of = |&(name, kind, resource, key, operation, value): &Change| {
+fn altered() -> Vec<RequestCase> {
+    let of = |&(name, kind, resource, key, operation, value): &ConfigChange| {
         case(format!("alter: {name}"), 0..=1, move |_, _| {
             alter(vec![changed(kind, resource, &[(key, operation, value)])], false)
         })
     };
-    let mut cases: Vec<Case> = CHANGES.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = CHANGES.iter().map(of).collect();
     cases.extend([
         case("alter: a key twice", 1..=1, |_, _| {
             let ops = [("retention.ms", SET, Some("1")), ("retention.ms", DELETE, None)];
@@ -181,10 +181,10 @@ fn altered() -> Vec<Case> {
 
 /// A request that replaces all configs of a resource on both brokers: the request's name, the type and the name of the resource
 /// (such as a topic), and the new configs with their values.
-type Replacement = (&'static str, i8, &'static str, &'static [(&'static str, Option<&'static str>)]);
+type ConfigReplacement = (&'static str, i8, &'static str, &'static [(&'static str, Option<&'static str>)]);
 
-fn replaced() -> Vec<Case> {
-    let changes: &[Replacement] = &[
+fn replaced() -> Vec<RequestCase> {
+    let changes: &[ConfigReplacement] = &[
         ("one key", TOPIC, "config", &[("retention.ms", Some("4000000"))]),
         ("null", TOPIC, "config", &[("retention.ms", None)]),
         ("a bad value", TOPIC, "config", &[("retention.ms", Some("x"))]),
@@ -197,7 +197,7 @@ fn replaced() -> Vec<Case> {
         ("of an unknown kind", UNKNOWN, "x", &[("a", Some("1"))]),
         ("of a broker that is no number", BROKER, "x", &[("log.retention.ms", Some("4000000"))]),
     ];
-    let of = |&(name, kind, resource, configs): &Replacement| {
+    let of = |&(name, kind, resource, configs): &ConfigReplacement| {
         case(format!("replace: {name}"), 0..=2, move |_, _| {
             let config = |&(key, value): &(&str, Option<&str>)| {
                 AlterableConfig::default().with_name(text(key)).with_value(value.map(text))
@@ -212,7 +212,7 @@ fn replaced() -> Vec<Case> {
     changes.iter().map(of).collect()
 }
 
-fn listed() -> Vec<Case> {
+fn listed() -> Vec<RequestCase> {
     let of = |&(name, kinds): &(&str, &'static [i8])| {
         case(format!("resources {name}"), 1..=1, move |_, _| {
             RequestKind::ListConfigResources(ListConfigResourcesRequest::default().with_resource_types(kinds.to_vec()))

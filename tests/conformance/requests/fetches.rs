@@ -7,12 +7,12 @@ use uuid::Uuid;
 
 use super::produce::{good, one};
 use super::topics::created;
-use super::{Case, case, topic};
-use crate::compared_broker::Subject;
+use super::{RequestCase, case, topic};
+use crate::compared_broker::ComparedBroker;
 
 const TOPIC: &str = "fetched";
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![
         created(TOPIC, 2, &[]),
         case("(fill)", 13..=13, |v, s| one(v, s.id(TOPIC), TOPIC, 0, Some(good()))),
@@ -26,7 +26,7 @@ pub fn cases() -> Vec<Case> {
     cases
 }
 
-fn alone() -> Vec<Case> {
+fn alone() -> Vec<RequestCase> {
     let offsets: &[(&str, i32, i64)] = &[
         ("the start", 0, 0),
         ("the middle of a batch", 0, 1),
@@ -45,7 +45,7 @@ fn alone() -> Vec<Case> {
     offsets.iter().map(of).collect()
 }
 
-fn peculiar() -> Vec<Case> {
+fn peculiar() -> Vec<RequestCase> {
     vec![
         case("fetch nothing", 4..=18, |v, _| fetch(v, 0, -1, vec![])),
         case("fetch a topic that is not there", 4..=18, |v, _| {
@@ -70,7 +70,7 @@ fn peculiar() -> Vec<Case> {
     ]
 }
 
-fn epochs() -> Vec<Case> {
+fn epochs() -> Vec<RequestCase> {
     vec![
         case("fetch in a later epoch", 9..=18, |v, s| {
             fetch(v, 0, -1, vec![wanted(v, s, TOPIC, vec![at(0, 0).with_current_leader_epoch(9)])])
@@ -93,7 +93,7 @@ fn epochs() -> Vec<Case> {
     ]
 }
 
-fn limits() -> Vec<Case> {
+fn limits() -> Vec<RequestCase> {
     vec![
         case("fetch one byte", 4..=18, |v, s| {
             fetch(v, 0, -1, vec![wanted(v, s, TOPIC, vec![at(0, 0).with_partition_max_bytes(1)])])
@@ -127,7 +127,7 @@ fn limits() -> Vec<Case> {
     ]
 }
 
-fn sessions() -> Vec<Case> {
+fn sessions() -> Vec<RequestCase> {
     vec![
         case("session: open", 7..=18, |v, s| fetch(v, 0, 0, vec![wanted(v, s, TOPIC, vec![at(0, 0), at(1, 0)])])),
         case("session: nothing new to ask", 18..=18, |v, s| fetch(v, s.session.get(), 1, vec![])),
@@ -163,7 +163,7 @@ fn at(partition: i32, offset: i64) -> FetchPartition {
         .with_partition_max_bytes(1 << 20)
 }
 
-fn wanted(version: i16, subject: &Subject, name: &str, partitions: Vec<FetchPartition>) -> FetchTopic {
+fn wanted(version: i16, subject: &ComparedBroker, name: &str, partitions: Vec<FetchPartition>) -> FetchTopic {
     let wanted = FetchTopic::default().with_partitions(partitions);
     if version >= 13 { wanted.with_topic_id(subject.id(name)) } else { wanted.with_topic(topic(name)) }
 }

@@ -21,12 +21,12 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::topics::created;
-use super::{Case, answered, case, sent, text, topic};
+use super::{RequestCase, answered, case, sent, text, topic};
 
 /// The name of the topic with two partitions that the members of all groups in these tests read.
 const TOPIC: &str = "grouped";
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![created(TOPIC, 2, &[])];
     cases.extend(classic::cases());
     cases.extend(consumer::cases());
@@ -88,7 +88,7 @@ fn group(name: &str) -> GroupId {
 
 /// The identity of a group's member, as most of its requests contain it: the group, the member id, the instance id, and the
 /// generation or epoch.
-struct Who {
+struct GroupMember {
     group: &'static str,
     member: StrBytes,
     instance: Option<&'static str>,
@@ -96,14 +96,14 @@ struct Who {
     epoch: i32,
 }
 
-fn who(group: &'static str, member: &StrBytes, epoch: i32) -> Who {
-    Who { group, member: member.clone(), instance: None, epoch }
+fn who(group: &'static str, member: &StrBytes, epoch: i32) -> GroupMember {
+    GroupMember { group, member: member.clone(), instance: None, epoch }
 }
 
-impl Who {
+impl GroupMember {
     /// Returns the member's identity with the group instance id `instance`, which makes the member static (KIP-345).
-    fn named(self, instance: &'static str) -> Who {
-        Who { instance: Some(instance), ..self }
+    fn named(self, instance: &'static str) -> GroupMember {
+        GroupMember { instance: Some(instance), ..self }
     }
 
     /// Returns the request with which the member joins its group (JoinGroup). `kind` is the protocol type, such as `consumer`.

@@ -17,8 +17,8 @@ use uuid::Uuid;
 
 use super::produce::{good, one};
 use super::topics::{assigned, create, named};
-use super::{Case, case, text, topic};
-use crate::compared_broker::Subject;
+use super::{RequestCase, case, text, topic};
+use crate::compared_broker::ComparedBroker;
 
 /// The topic whose only partition is led by broker 2 and followed by broker 3.
 const ELSEWHERE: &str = "led-elsewhere";
@@ -32,14 +32,14 @@ const ALL_METADATA: i64 = 1 << 40;
 /// The listener that the brokers 2 and 3 claim to have. It never responds.
 static SILENT: LazyLock<TcpListener> = LazyLock::new(|| TcpListener::bind("127.0.0.1:0").unwrap());
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     [registrations(), in_sync_sets(), directories(), follower_fetches(), follower_offsets()]
         .into_iter()
         .flatten()
         .collect()
 }
 
-fn registrations() -> Vec<Case> {
+fn registrations() -> Vec<RequestCase> {
     let wrong = |name: &str, change: fn(BrokerRegistrationRequest) -> BrokerRegistrationRequest| {
         case(format!("register {name}"), 4..=4, move |_, s| RequestKind::BrokerRegistration(change(registration(s, 9))))
     };
@@ -75,7 +75,7 @@ fn registrations() -> Vec<Case> {
 
 /// A change of an in-sync set that the test requests. The default is one that broker 2 may make.
 #[derive(Clone)]
-struct Change {
+struct IsrChange {
     leader: i32,
     leader_epoch: i32,
     /// The difference from the present partition epoch.
@@ -88,15 +88,15 @@ struct Change {
 const BOTH: &[(i32, Option<i64>)] = &[(2, None), (3, None)];
 const ALONE: &[(i32, Option<i64>)] = &[(2, None)];
 
-fn in_sync_sets() -> Vec<Case> {
-    let of = |isr: &'static [(i32, Option<i64>)]| Change {
+fn in_sync_sets() -> Vec<RequestCase> {
+    let of = |isr: &'static [(i32, Option<i64>)]| IsrChange {
         leader: 2,
         leader_epoch: 0,
         partition_epoch: 0,
         isr,
         is_recovering: false,
     };
-    let change = |name: &str, change: Change| {
+    let change = |name: &str, change: IsrChange| {
         case(format!("in-sync set: {name}"), 3..=3, move |v, s| alter(v, s, s.id(ELSEWHERE), 0, &change))
     };
     vec![
@@ -105,12 +105,12 @@ fn in_sync_sets() -> Vec<Case> {
         }),
         change("unchanged", of(BOTH)),
         change("without 3", of(ALONE)),
-        change("in an old partition epoch", Change { partition_epoch: -1, ..of(BOTH) }),
-        change("in a later partition epoch", Change { partition_epoch: 5, ..of(BOTH) }),
-        change("in an old leader epoch", Change { leader_epoch: -1, ..of(BOTH) }),
-        change("in a later leader epoch", Change { leader_epoch: 5, ..of(BOTH) }),
-        change("from a follower", Change { leader: 3, ..of(BOTH) }),
-        change("from an unknown broker", Change { leader: 9, ..of(BOTH) }),
+        change("in an old partition epoch", IsrChange { partition_epoch: -1, ..of(BOTH) }),
+        change("in a later partition epoch", IsrChange { partition_epoch: 5, ..of(BOTH) }),
+        change("in an old leader epoch", IsrChange { leader_epoch: -1, ..of(BOTH) }),
+        change("in a later leader epoch", IsrChange { leader_epoch: 5, ..of(BOTH) }),
+        change("from a follower", IsrChange { leader: 3, ..of(BOTH) }),
+        change("from an unknown broker", IsrChange { leader: 9, ..of(BOTH) }),
         change("empty", of(&[])),
         change("with a stranger", of(&[(2, None), (1, None)])),
         change("with an old epoch of 3", of(&[(2, None), (3, Some(OLD_EPOCH))])),
@@ -118,8 +118,8 @@ fn in_sync_sets() -> Vec<Case> {
         change("with an unknown epoch of 3", of(&[(2, None), (3, Some(-1))])),
         change("without 3 again", of(ALONE)),
         change("with the leader twice", of(&[(2, None), (2, None)])),
-        change("two while recovering", Change { is_recovering: true, ..of(BOTH) }),
-        change("one while recovering", Change { is_recovering: true, ..of(ALONE) }),
+        change("two while recovering", IsrChange { is_recovering: true, ..of(BOTH) }),
+        change("one while recovering", IsrChange { is_recovering: true, ..of(ALONE) }),
         case("in-sync set: of no topic", 3..=3, move |v, s| alter(v, s, Uuid::from_u128(9 << 70), 0, &of(ALONE))),
         case("in-sync set: of no partition", 3..=3, move |v, s| alter(v, s, s.id(ELSEWHERE), 7, &of(ALONE))),
         case("in-sync set: without broker epochs", 2..=2, move |v, s| alter(v, s, s.id(ELSEWHERE), 0, &of(BOTH))),
@@ -133,9 +133,10 @@ fn in_sync_sets() -> Vec<Case> {
     ]
 }
 
-fn directories() -> Vec<Case> {
-    let report =
-        |name: &str, change: fn(&Subject) -> RequestKind| case(format!("report {name}"), 0..=0, move |_, s| change(s));
+fn directories() -> Vec<RequestCase> {
+    let report = |name: &str, change: fn(&ComparedBroker) -> RequestKind| {
+        case(format!("report {name}"), 0..=0, move |_, s| change(s))
+    };
     vec![
         report("its directory", |s| assign(s, directory(2), s.id(ELSEWHERE), 0)),
         report("an unknown directory", |s| assign(s, Uuid::from_u128(5 << 70), s.id(ELSEWHERE), 0)),
@@ -152,7 +153,7 @@ fn directories() -> Vec<Case> {
     ]
 }
 
-fn follower_fetches() -> Vec<Case> {
+fn follower_fetches() -> Vec<RequestCase> {
     let fetch = |name: &str, by: i32, change: fn(FetchPartition) -> FetchPartition| {
         case(format!("follower: {name}"), 17..=18, move |_, s| {
             fetch(s.id(HERE), (by, s.broker_epoch(by)), change(from_start()))
@@ -185,7 +186,7 @@ fn follower_fetches() -> Vec<Case> {
     ]
 }
 
-fn follower_offsets() -> Vec<Case> {
+fn follower_offsets() -> Vec<RequestCase> {
     let mut cases = Vec::new();
     // Client, tool, follower, and a broker without a replica.
     for replica in [-1, -2, 2, 3] {
@@ -201,7 +202,7 @@ fn follower_offsets() -> Vec<Case> {
     cases
 }
 
-fn registration(subject: &Subject, broker: i32) -> BrokerRegistrationRequest {
+fn registration(subject: &ComparedBroker, broker: i32) -> BrokerRegistrationRequest {
     let listener = Listener::default()
         .with_name(text("PLAINTEXT"))
         .with_host(text("127.0.0.1"))
@@ -236,7 +237,7 @@ fn directory(broker: i32) -> Uuid {
 }
 
 /// Returns a heartbeat of a broker that knows all metadata, as `change` changes it.
-fn heartbeat(name: &str, broker: i32, change: fn(BrokerHeartbeatRequest) -> BrokerHeartbeatRequest) -> Case {
+fn heartbeat(name: &str, broker: i32, change: fn(BrokerHeartbeatRequest) -> BrokerHeartbeatRequest) -> RequestCase {
     case(format!("heartbeat {name}"), 0..=1, move |_, s| {
         let request = BrokerHeartbeatRequest::default()
             .with_broker_id(BrokerId(broker))
@@ -251,7 +252,7 @@ fn ids(broker: i32, epoch: i64) -> RequestKind {
     RequestKind::AllocateProducerIds(request.with_broker_epoch(epoch))
 }
 
-fn alter(version: i16, subject: &Subject, topic: Uuid, index: i32, change: &Change) -> RequestKind {
+fn alter(version: i16, subject: &ComparedBroker, topic: Uuid, index: i32, change: &IsrChange) -> RequestKind {
     let state = |&(id, epoch): &(i32, Option<i64>)| {
         let epoch = epoch.unwrap_or_else(|| subject.broker_epoch(id));
         BrokerState::default().with_broker_id(BrokerId(id)).with_broker_epoch(epoch)
@@ -271,7 +272,7 @@ fn alter(version: i16, subject: &Subject, topic: Uuid, index: i32, change: &Chan
 }
 
 /// Returns the report of broker 2 that its replica of a partition lies in `directory`.
-fn assign(subject: &Subject, directory: Uuid, topic: Uuid, index: i32) -> RequestKind {
+fn assign(subject: &ComparedBroker, directory: Uuid, topic: Uuid, index: i32) -> RequestKind {
     let partition = dirs::PartitionData::default().with_partition_index(index);
     let topic = dirs::TopicData::default().with_topic_id(topic).with_partitions(vec![partition]);
     let directory = DirectoryData::default().with_id(directory).with_topics(vec![topic]);
@@ -289,7 +290,7 @@ fn from_start() -> FetchPartition {
         .with_partition_max_bytes(1 << 20)
 }
 
-fn fetch_from(subject: &Subject, topic: &str, follower: (i32, i64)) -> RequestKind {
+fn fetch_from(subject: &ComparedBroker, topic: &str, follower: (i32, i64)) -> RequestKind {
     fetch(subject.id(topic), follower, from_start())
 }
 

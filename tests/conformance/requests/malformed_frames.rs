@@ -1,7 +1,7 @@
 //! Requests that no correct client sends: unknown APIs and versions, truncated bodies and impossible counts. Ottla's reactions
 //! are compared with Kafka's.
 
-use super::{Case, body};
+use super::{RequestCase, body};
 
 /// The keys of the APIs to which the test sends invalid requests, each with the first version that neither Kafka nor Ottla
 /// supports.
@@ -23,7 +23,7 @@ const APIS: &[(i16, i16)] = &[
     (75, 1),
 ];
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![
         body("an unknown API", 999, 0..=0, &[]),
         body("API -1", -1, 0..=0, &[]),

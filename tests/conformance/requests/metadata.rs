@@ -7,15 +7,15 @@ use kafka_protocol::messages::{DescribeClusterRequest, DescribeTopicPartitionsRe
 use uuid::Uuid;
 
 use super::topics::created;
-use super::{Case, case, topic};
+use super::{RequestCase, case, topic};
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     [metadata(), partitions(), cluster()].into_iter().flatten().collect()
 }
 
 /// Returns the cases that create a topic and then request all topics. They run before others, because later cases create topics
 /// that only one of the compared brokers accepts.
-pub fn everything() -> Vec<Case> {
+pub fn everything() -> Vec<RequestCase> {
     vec![
         created("every", 2, &[]),
         case("of everything", 0..=13, |v, _| {
@@ -24,7 +24,7 @@ pub fn everything() -> Vec<Case> {
     ]
 }
 
-fn metadata() -> Vec<Case> {
+fn metadata() -> Vec<RequestCase> {
     vec![
         case("of a topic", 0..=13, |v, _| of(v, &["default-6"])),
         case("of a topic twice", 1..=13, |v, _| of(v, &["default-6", "default-6"])),
@@ -49,7 +49,7 @@ fn metadata() -> Vec<Case> {
     ]
 }
 
-fn partitions() -> Vec<Case> {
+fn partitions() -> Vec<RequestCase> {
     vec![
         case("partitions of a topic", 0..=0, |_, _| described(&["default-6"], 2000, None)),
         case("partitions of two topics", 0..=0, |_, _| described(&["default-6", "default-5"], 2000, None)),
@@ -71,7 +71,7 @@ fn partitions() -> Vec<Case> {
     ]
 }
 
-fn cluster() -> Vec<Case> {
+fn cluster() -> Vec<RequestCase> {
     vec![
         case("the cluster", 0..=2, |_, _| RequestKind::DescribeCluster(DescribeClusterRequest::default())),
         case("the cluster with what is authorized", 0..=2, |_, _| {

@@ -12,11 +12,11 @@ use kafka_protocol::messages::{
 
 use super::produce::{good, one};
 use super::topics::created;
-use super::{Case, case, topic};
+use super::{RequestCase, case, topic};
 
 const TOPIC: &str = "offsets";
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let mut cases = vec![
         created(TOPIC, 2, &[]),
         created("offsets-compacted", 1, &[("cleanup.policy", "compact")]),
@@ -27,7 +27,7 @@ pub fn cases() -> Vec<Case> {
     cases
 }
 
-fn listed() -> Vec<Case> {
+fn listed() -> Vec<RequestCase> {
     let times: &[(&str, i64)] = &[
         ("latest", -1),
         ("earliest", -2),
@@ -43,7 +43,7 @@ fn listed() -> Vec<Case> {
     let of = |&(name, timestamp): &(&str, i64)| {
         case(format!("list {name}"), 1..=11, move |_, _| list(TOPIC, &[(0, -1, timestamp)], 0))
     };
-    let mut cases: Vec<Case> = times.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = times.iter().map(of).collect();
     cases.extend([
         case("list an empty partition", 1..=11, |_, _| list(TOPIC, &[(1, -1, -1)], 0)),
         case("list the greatest timestamp of an empty partition", 7..=11, |_, _| list(TOPIC, &[(1, -1, -3)], 0)),
@@ -74,7 +74,7 @@ fn listed() -> Vec<Case> {
     cases
 }
 
-fn epochs() -> Vec<Case> {
+fn epochs() -> Vec<RequestCase> {
     let asked: &[(&str, i32, i32)] = &[
         ("0", -1, 0),
         ("1", -1, 1),
@@ -87,7 +87,7 @@ fn epochs() -> Vec<Case> {
     let of = |&(name, current, epoch): &(&str, i32, i32)| {
         case(format!("the end of epoch {name}"), 2..=4, move |v, _| ended(v, TOPIC, 0, current, epoch))
     };
-    let mut cases: Vec<Case> = asked.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = asked.iter().map(of).collect();
     cases.extend([
         case("the end of an epoch of partition 9", 2..=4, |v, _| ended(v, TOPIC, 9, -1, 0)),
         case("the end of an epoch of nothing", 2..=4, |v, _| ended(v, "nothing", 0, -1, 0)),
@@ -95,7 +95,7 @@ fn epochs() -> Vec<Case> {
     cases
 }
 
-fn deleted() -> Vec<Case> {
+fn deleted() -> Vec<RequestCase> {
     let asked: &[(&str, &str, i32, i64)] = &[
         ("to 1", TOPIC, 0, 1),
         ("to 1 again", TOPIC, 0, 1),
@@ -112,7 +112,7 @@ fn deleted() -> Vec<Case> {
     let of = |&(name, topic, partition, offset): &(&str, &'static str, i32, i64)| {
         case(format!("delete records {name}"), 0..=2, move |_, _| delete(topic, &[(partition, offset)]))
     };
-    let mut cases: Vec<Case> = asked.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = asked.iter().map(of).collect();
     cases.extend([
         case("delete records of a partition twice", 2..=2, |_, _| delete(TOPIC, &[(0, 2), (0, 3)])),
         case("delete no records", 0..=2, |_, _| RequestKind::DeleteRecords(DeleteRecordsRequest::default())),
@@ -122,7 +122,7 @@ fn deleted() -> Vec<Case> {
     cases
 }
 
-fn producers() -> Vec<Case> {
+fn producers() -> Vec<RequestCase> {
     let asked: &[(&str, &str, i32)] =
         &[("nobody", TOPIC, 0), ("partition 9", TOPIC, 9), ("nothing", "nothing", 0), ("an illegal name", "a/b", 0)];
     let of = |&(name, named, partition): &(&str, &'static str, i32)| {

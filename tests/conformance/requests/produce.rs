@@ -6,9 +6,9 @@ use kafka_protocol::messages::{InitProducerIdRequest, ProduceRequest, ProducerId
 use uuid::Uuid;
 
 use super::topics::created;
-use super::{Case, answered, body, case, sent, text, topic};
+use super::{RequestCase, answered, body, case, sent, text, topic};
 use crate::batch::{self, Identity, Record, crc32c};
-use crate::compared_broker::Subject;
+use crate::compared_broker::ComparedBroker;
 
 const TOPIC: &str = "produced";
 
@@ -16,18 +16,18 @@ const TOPIC: &str = "produced";
 /// the same log end offsets.
 const APART: i32 = 2;
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     [requests(), null_records(), batches(), sequences(), ids()].into_iter().flatten().collect()
 }
 
 /// Returns requests without records. Kafka sends no response, so the test waits for all versions at the same time.
-fn null_records() -> Vec<Case> {
-    let request = |v, s: &Subject| one(v, s.id(TOPIC), TOPIC, 0, None);
+fn null_records() -> Vec<RequestCase> {
+    let request = |v, s: &ComparedBroker| one(v, s.id(TOPIC), TOPIC, 0, None);
     let sent = (3..=13).map(|version| sent("null records are sent", version, request));
     sent.chain((3..=13).map(|version| answered(format!("null records v{version}")))).collect()
 }
 
-fn requests() -> Vec<Case> {
+fn requests() -> Vec<RequestCase> {
     vec![
         created(TOPIC, 3, &[]),
         created("small", 1, &[("max.message.bytes", "200")]),
@@ -156,12 +156,12 @@ fn is_apart(name: &str) -> bool {
     name.ends_with("that is none") || matches!(name, "the bit of the delete horizon" | "an offset delta that jumps")
 }
 
-fn batches() -> Vec<Case> {
+fn batches() -> Vec<RequestCase> {
     let of = |(name, bytes): (&'static str, Vec<u8>)| {
         let at = if is_apart(name) { APART } else { 0 };
         case(format!("batch: {name}"), 11..=13, move |v, s| one(v, s.id(TOPIC), TOPIC, at, Some(bytes.clone())))
     };
-    let mut cases: Vec<Case> = bad_batches().into_iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = bad_batches().into_iter().map(of).collect();
     cases.extend([
         case("too large a batch", 12..=13, |v, s| {
             one(v, s.id("small"), "small", 0, Some(batch::encode(Identity::NONE, &[Record::of(vec![7; 300])])))
@@ -185,7 +185,7 @@ fn batches() -> Vec<Case> {
     cases
 }
 
-fn sequences() -> Vec<Case> {
+fn sequences() -> Vec<RequestCase> {
     // A row has the case's name, a producer id, an epoch and a sequence number. All batches go to one partition, in this order.
     let row: &[(&str, i64, i16, i32)] = &[
         ("a first batch", 4000, 0, 0),
@@ -208,7 +208,7 @@ fn sequences() -> Vec<Case> {
             one(v, s.id(TOPIC), TOPIC, 1, Some(numbered(id, epoch, sequence)))
         })
     };
-    let mut cases: Vec<Case> = row.iter().map(of).collect();
+    let mut cases: Vec<RequestCase> = row.iter().map(of).collect();
     cases.push(case("two producers in one request", 13..=13, |v, s| {
         let data = vec![partition(0, Some(numbered(4010, 0, 0))), partition(1, Some(numbered(4011, 0, 0)))];
         many(v, s.id(TOPIC), TOPIC, data)
@@ -220,7 +220,7 @@ fn sequences() -> Vec<Case> {
     cases
 }
 
-fn ids() -> Vec<Case> {
+fn ids() -> Vec<RequestCase> {
     let plain = || InitProducerIdRequest::default().with_transaction_timeout_ms(1000);
     vec![
         case("a producer id", 0..=5, move |_, _| RequestKind::InitProducerId(plain())),

@@ -11,13 +11,13 @@ use kafka_protocol::messages::{
 };
 use uuid::Uuid;
 
-use super::{Case, case, text, topic};
+use super::{RequestCase, case, text, topic};
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     [creations(), configured(), assignments(), more_partitions(), deletions()].into_iter().flatten().collect()
 }
 
-fn creations() -> Vec<Case> {
+fn creations() -> Vec<RequestCase> {
     let long = "x".repeat(250);
     vec![
         case("create a topic", 2..=7, |v, _| create(vec![named(&format!("created-{v}"), 2, 1)])),
@@ -60,7 +60,7 @@ fn creations() -> Vec<Case> {
     ]
 }
 
-fn configured() -> Vec<Case> {
+fn configured() -> Vec<RequestCase> {
     let settings: &[(&'static str, Option<&'static str>)] = &[
         ("retention.ms", Some("1000")),
         ("retention.ms", Some("x")),
@@ -97,7 +97,7 @@ fn configured() -> Vec<Case> {
             create(vec![named(&name, 1, 1).with_configs(vec![config])])
         })
     };
-    let mut cases: Vec<Case> = settings.iter().enumerate().map(of).collect();
+    let mut cases: Vec<RequestCase> = settings.iter().enumerate().map(of).collect();
     cases.push(case("create with a key twice", 7..=7, |_, _| {
         let config =
             |value| CreatableTopicConfig::default().with_name(text("retention.ms")).with_value(Some(text(value)));
@@ -110,7 +110,7 @@ fn configured() -> Vec<Case> {
 /// partition its index and the ids of its brokers.
 type Assignment = (&'static str, &'static [(i32, &'static [i32])]);
 
-fn assignments() -> Vec<Case> {
+fn assignments() -> Vec<RequestCase> {
     let lists: &[Assignment] = &[
         ("of two partitions", &[(0, &[1]), (1, &[1])]),
         ("with a gap", &[(0, &[1]), (2, &[1])]),
@@ -128,7 +128,7 @@ fn assignments() -> Vec<Case> {
             create(vec![named(&format!("assigned-{at}"), -1, -1).with_assignments(assigned(list))])
         })
     };
-    let mut cases: Vec<Case> = lists.iter().enumerate().map(of).collect();
+    let mut cases: Vec<RequestCase> = lists.iter().enumerate().map(of).collect();
     cases.push(case("an assignment and a count", 7..=7, |_, _| {
         create(vec![named("assigned-count", 1, -1).with_assignments(assigned(&[(0, &[1])]))])
     }));
@@ -138,7 +138,7 @@ fn assignments() -> Vec<Case> {
     cases
 }
 
-fn more_partitions() -> Vec<Case> {
+fn more_partitions() -> Vec<RequestCase> {
     vec![
         case("more partitions", 0..=3, |v, _| grow("created-7", 3 + i32::from(v), None)),
         case("as many partitions", 0..=3, |_, _| grow("created-7", 6, None)),
@@ -173,7 +173,7 @@ fn more_partitions() -> Vec<Case> {
     ]
 }
 
-fn deletions() -> Vec<Case> {
+fn deletions() -> Vec<RequestCase> {
     vec![
         case("delete a topic", 1..=6, |v, _| delete(v, &[&format!("created-{}", v.max(2))])),
         case("delete what is not there", 1..=6, |v, _| delete(v, &["nothing"])),
@@ -190,7 +190,7 @@ fn deletions() -> Vec<Case> {
 }
 
 /// Returns a case that creates the topic `name` on both brokers, so that later requests can use it.
-pub fn created(name: &'static str, partitions: i32, configs: &'static [(&'static str, &'static str)]) -> Case {
+pub fn created(name: &'static str, partitions: i32, configs: &'static [(&'static str, &'static str)]) -> RequestCase {
     case(format!("(create {name})"), 7..=7, move |_, _| {
         let config = |&(key, value): &(&str, &str)| {
             CreatableTopicConfig::default().with_name(text(key)).with_value(Some(text(value)))

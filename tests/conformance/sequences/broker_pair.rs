@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::resource_names::{Names, SHORT_TIMEOUTS};
-use super::retrying_connection::{Coordinator, Link};
+use super::resource_names::{ResourceNames, SHORT_TIMEOUTS};
+use super::retrying_connection::{Coordinator, RetryingConnection};
 use super::steps::{PRODUCERS, Sequence};
 use crate::apache_kafka::Kafka;
 use crate::batch::{self, Identity, Record};
@@ -37,26 +37,26 @@ log.cleaner.dedupe.buffer.size=1100000
 const FIRST_PRODUCER_ID: i64 = 1 << 40;
 
 /// Both brokers. Neither has `__consumer_offsets` yet.
-pub struct Brokers {
+pub struct BrokerPair {
     kafka: Kafka,
     ottla: Broker,
 }
 
-impl Brokers {
-    /// Starts both brokers with the transactional ids that `sequences` expect. Returns `None` if Kafka isn't installed.
-    pub fn start(sequences: &[Sequence]) -> Option<Brokers> {
+impl BrokerPair {
+    /// Starts both brokers with the transactional ids that `sequences` expect.
+    pub fn start(sequences: &[Sequence]) -> BrokerPair {
         let segment = transaction_state(sequences);
-        let kafka = Kafka::start_with(&format!("{SETTINGS}{SETTINGS_OF_KAFKA}"))?;
+        let kafka = Kafka::start_with(&format!("{SETTINGS}{SETTINGS_OF_KAFKA}"));
         // Kafka loads the files that it finds when it creates a partition, which saves a second start.
         write_transaction_state(&kafka.data_dir(), &segment);
-        Link::open(kafka.address()).find(Coordinator::Transaction);
+        RetryingConnection::open(kafka.address()).find(Coordinator::Transaction);
 
         let mut ottla = start_ottla();
-        Link::open(ottla.bootstrap()).find(Coordinator::Transaction);
+        RetryingConnection::open(ottla.bootstrap()).find(Coordinator::Transaction);
         ottla.kill();
         write_transaction_state(&ottla.data_dir(), &segment);
         ottla.start_again();
-        Some(Brokers { kafka, ottla })
+        BrokerPair { kafka, ottla }
     }
 
     /// Returns the addresses of Kafka and of Ottla.
@@ -66,7 +66,7 @@ impl Brokers {
 }
 
 fn start_ottla() -> Broker {
-    let home = tempfile::Builder::new().prefix("ottla-words-").tempdir().unwrap();
+    let home = tempfile::Builder::new().prefix("ottla-conformance-").tempdir().unwrap();
     let (properties, port) = (home.path().join("server.properties"), unused_port());
     let common = fs::read_to_string(crate::SETTINGS).unwrap();
     fs::write(&properties, format!("{common}{SETTINGS}{SETTINGS_OF_OTTLA}{}\n", listeners(port, unused_port())))
@@ -90,7 +90,7 @@ fn transaction_state(sequences: &[Sequence]) -> Vec<u8> {
     let mut records = Vec::new();
     for Sequence { seed, setup, .. } in sequences {
         let Some(epoch) = setup.epoch else { continue };
-        for names in (0..SHORT_TIMEOUTS.len()).map(|attempt| Names { seed: *seed, attempt }) {
+        for names in (0..SHORT_TIMEOUTS.len()).map(|attempt| ResourceNames { seed: *seed, attempt }) {
             for producer in 0..PRODUCERS {
                 let producer_id = FIRST_PRODUCER_ID + records.len() as i64;
                 records.push(idle_producer(&names.transactional_id(producer), producer_id, epoch));

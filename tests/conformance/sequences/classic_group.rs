@@ -8,8 +8,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::resource_names::Names;
-use super::retrying_connection::{Link, eventually};
+use super::resource_names::ResourceNames;
+use super::retrying_connection::{RetryingConnection, eventually};
 use super::steps::{ClassicStep, Epoch, MEMBERS};
 use crate::raw::{Connection, error_name, framed};
 
@@ -20,7 +20,7 @@ const TIMEOUT_MS: i32 = 1_800_000;
 /// The state that the classic members have learned from one broker.
 pub struct ClassicMembers {
     address: String,
-    names: Names,
+    names: ResourceNames,
     members: [Member; MEMBERS],
     phase: Phase,
     leader: StrBytes,
@@ -45,7 +45,7 @@ enum Phase {
 }
 
 impl ClassicMembers {
-    pub fn new(address: &str, names: Names) -> ClassicMembers {
+    pub fn new(address: &str, names: ResourceNames) -> ClassicMembers {
         let (members, leader) = Default::default();
         ClassicMembers { address: address.to_owned(), names, members, phase: Phase::Stable, leader }
     }
@@ -58,7 +58,7 @@ impl ClassicMembers {
     }
 
     /// Takes the step with the number `number`, and returns its answer.
-    pub fn take(&mut self, link: &mut Link, step: ClassicStep, number: i64) -> String {
+    pub fn take(&mut self, link: &mut RetryingConnection, step: ClassicStep, number: i64) -> String {
         match (step, self.phase) {
             (ClassicStep::Join(member), _) => self.join(link, member, number),
             (ClassicStep::Advance, Phase::Join) => self.join_all(number),
@@ -73,7 +73,7 @@ impl ClassicMembers {
         }
     }
 
-    fn join(&mut self, link: &mut Link, member: usize, number: i64) -> String {
+    fn join(&mut self, link: &mut RetryingConnection, member: usize, number: i64) -> String {
         if !self.members[member].is_in_group {
             let request = self.join_request(StrBytes::default(), number);
             let response = link.ask(JOIN_VERSION, &request, |response| response.error_code);
@@ -141,7 +141,7 @@ impl ClassicMembers {
     }
 
     /// Sends SyncGroup for all members. The leader is the first one, so that none has to wait.
-    fn sync_all(&mut self, link: &mut Link) -> String {
+    fn sync_all(&mut self, link: &mut RetryingConnection) -> String {
         let mut present = self.present();
         present.sort_by_key(|member| self.members[*member].id != self.leader);
         let assign = |member: &usize| {
@@ -162,7 +162,7 @@ impl ClassicMembers {
         format!("synced: {}", answers.join(", "))
     }
 
-    fn leave(&mut self, link: &mut Link, member: usize, number: i64) -> String {
+    fn leave(&mut self, link: &mut RetryingConnection, member: usize, number: i64) -> String {
         // Otherwise the rebalance might end without a step that reads the responses.
         let is_joining = self.members.iter().any(|member| member.joining.is_some());
         let joined = if is_joining { self.join_all(number) + "; " } else { String::new() };

@@ -5,8 +5,8 @@ use kafka_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, GroupId};
 use kafka_protocol::protocol::StrBytes;
 
-use super::resource_names::Names;
-use super::retrying_connection::{Link, eventually};
+use super::resource_names::ResourceNames;
+use super::retrying_connection::{RetryingConnection, eventually};
 use super::steps::{ConsumerStep, Epoch, MEMBERS};
 use crate::raw::error_name;
 
@@ -15,7 +15,7 @@ const LEAVE: i32 = -1;
 
 /// The state that the members have learned from one broker.
 pub struct ConsumerMembers {
-    names: Names,
+    names: ResourceNames,
     members: [Member; MEMBERS],
     knows_topic: bool,
 }
@@ -29,7 +29,7 @@ struct Member {
 }
 
 impl ConsumerMembers {
-    pub fn new(names: Names) -> ConsumerMembers {
+    pub fn new(names: ResourceNames) -> ConsumerMembers {
         ConsumerMembers { names, members: Default::default(), knows_topic: false }
     }
 
@@ -44,7 +44,7 @@ impl ConsumerMembers {
     }
 
     /// Takes a step, and returns its answer.
-    pub fn take(&mut self, link: &mut Link, step: ConsumerStep) -> String {
+    pub fn take(&mut self, link: &mut RetryingConnection, step: ConsumerStep) -> String {
         self.await_topic(link);
         let (ConsumerStep::Heartbeat(number, _) | ConsumerStep::Leave(number)) = step;
         let request = ConsumerGroupHeartbeatRequest::default()
@@ -88,7 +88,7 @@ impl ConsumerMembers {
 
     /// Waits until a member of another group gets partitions of the topic. Kafka's group coordinator learns of a topic
     /// later than the rest of the broker.
-    fn await_topic(&mut self, link: &mut Link) {
+    fn await_topic(&mut self, link: &mut RetryingConnection) {
         if std::mem::replace(&mut self.knows_topic, true) {
             return;
         }

@@ -1,8 +1,8 @@
 //! Makes the sequence of a seed. Clients mostly follow the protocol, so that they get far, and sometimes don't.
 
 use super::steps::{
-    Change, ClassicStep, Commit, ConsumerStep, Epoch, GroupStep, HASTY, LogStep, MEMBERS, Numbering, PARTITIONS,
-    PRODUCERS, ProducerStep, Sender, Sequence, Setup, Step, Version,
+    ClassicStep, Commit, ConsumerStep, Epoch, GroupStep, HASTY, LogStep, MEMBERS, Numbering, PARTITIONS, PRODUCERS,
+    ProducerStep, RecordChange, Sender, Sequence, Setup, Step, TransactionVersion,
 };
 use crate::random::Random;
 
@@ -13,7 +13,7 @@ const TIME_OUTS_MAX: usize = 3;
 /// Returns the first sequence for a new broker.
 /// Its transaction sends AddOffsetsToTxn before any consumer group exists.
 pub fn opening() -> Sequence {
-    let sender = Sender { producer: 0, epoch: Epoch::Latest, version: Version::V1, connection: 0 };
+    let sender = Sender { producer: 0, epoch: Epoch::Latest, version: TransactionVersion::V1, connection: 0 };
     let steps = [
         ProducerStep::Init { recovers: false, has_short_timeout: false },
         ProducerStep::AddOffsets,
@@ -38,7 +38,9 @@ pub fn sequence(seed: u64) -> Sequence {
     generator.end_all();
     generator.steps.push(Step::Group(GroupStep::FetchOffsets { require_stable: true }));
     for partition in 0..PARTITIONS {
-        generator.steps.push(Step::Log { partition, step: LogStep::Read { from_percent: 0, max_bytes: 1 << 20 } });
+        generator
+            .steps
+            .push(Step::Partition { partition, step: LogStep::Read { from_percent: 0, max_bytes: 1 << 20 } });
     }
     Sequence { seed, setup, steps: generator.steps }
 }
@@ -58,7 +60,7 @@ struct Generator {
     partitions: usize,
     connections: usize,
     keys: usize,
-    versions: [Version; PRODUCERS],
+    versions: [TransactionVersion; PRODUCERS],
     is_classic: bool,
     time_outs_left: usize,
     may_time_out: bool,
@@ -90,7 +92,7 @@ impl Generator {
             partitions: pick(&[1, PARTITIONS]),
             connections: pick(&[1, 1, 1, 2]),
             keys: pick(&[3, 40]),
-            versions: [Version::V1; PRODUCERS],
+            versions: [TransactionVersion::V1; PRODUCERS],
             is_classic: pick(&[0, 1]) == 0,
             time_outs_left: pick(&[0, 0, 0, TIME_OUTS_MAX]),
             may_time_out: false,
@@ -117,7 +119,7 @@ impl Generator {
             6 => self.use_log(partition),
             7 => {
                 let percent = [self.below(100), self.below(30), 100, 200][self.below(4)] as i64;
-                self.steps.push(Step::Log { partition, step: LogStep::DeleteRecords { percent } });
+                self.steps.push(Step::Partition { partition, step: LogStep::DeleteRecords { percent } });
             }
             _ => self.compact(partition),
         }
@@ -130,7 +132,7 @@ impl Generator {
 
     fn init(&mut self, producer: usize, recovers: bool) {
         if !recovers {
-            self.versions[producer] = if self.chance(50) { Version::V1 } else { Version::V2 };
+            self.versions[producer] = if self.chance(50) { TransactionVersion::V1 } else { TransactionVersion::V2 };
         }
         let has_short_timeout = producer == HASTY && self.time_outs_left > 0;
         // A recovery may be refused, which leaves the time-out as it was.
@@ -159,7 +161,7 @@ impl Generator {
         if producer == HASTY && self.may_time_out && self.time_out_in.is_none() {
             self.time_out_in = Some(self.below(4));
         }
-        if self.versions[producer] == Version::V1 && self.mostly(true, &[false]) {
+        if self.versions[producer] == TransactionVersion::V1 && self.mostly(true, &[false]) {
             let sender = self.sender(producer);
             self.steps.push(Step::Producer(sender, step));
         }
@@ -244,7 +246,7 @@ impl Generator {
 
     fn use_log(&mut self, partition: usize) {
         let step = if self.chance(60) { LogStep::Produce(self.records()) } else { self.read() };
-        self.steps.push(Step::Log { partition, step });
+        self.steps.push(Step::Partition { partition, step });
     }
 
     fn read(&mut self) -> LogStep {
@@ -254,18 +256,18 @@ impl Generator {
 
     fn compact(&mut self, partition: usize) {
         if self.chance(50) {
-            return self.steps.push(Step::Log { partition, step: LogStep::Roll });
+            return self.steps.push(Step::Partition { partition, step: LogStep::Roll });
         }
         self.end_all();
         let read = self.read();
-        self.steps.extend([LogStep::Compact, read].map(|step| Step::Log { partition, step }));
+        self.steps.extend([LogStep::Compact, read].map(|step| Step::Partition { partition, step }));
     }
 
-    fn records(&mut self) -> Vec<Change> {
+    fn records(&mut self) -> Vec<RecordChange> {
         let count = 1 + self.below(3);
         let change = |_| {
             let key = self.below(self.keys) as u64;
-            if self.chance(20) { Change::Delete(key) } else { Change::Put(key) }
+            if self.chance(20) { RecordChange::Delete(key) } else { RecordChange::Put(key) }
         };
         (0..count).map(change).collect()
     }

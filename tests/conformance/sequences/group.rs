@@ -14,14 +14,14 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::classic_group::ClassicMembers;
 use super::consumer_group::ConsumerMembers;
-use super::resource_names::Names;
-use super::retrying_connection::{Coordinator, Link};
+use super::resource_names::ResourceNames;
+use super::retrying_connection::{Coordinator, RetryingConnection};
 use super::steps::{Commit, GroupStep, PARTITIONS};
 use crate::raw::error_name;
 
 /// The state that the members of a group have learned from one broker.
 pub struct Group {
-    names: Names,
+    names: ResourceNames,
     has_coordinator: bool,
     classic: ClassicMembers,
     consumer: ConsumerMembers,
@@ -30,13 +30,13 @@ pub struct Group {
 }
 
 impl Group {
-    pub fn new(address: &str, names: Names) -> Group {
+    pub fn new(address: &str, names: ResourceNames) -> Group {
         let (classic, consumer) = (ClassicMembers::new(address, names), ConsumerMembers::new(names));
         Group { names, has_coordinator: false, classic, consumer, is_classic: false }
     }
 
     /// Takes the step with the number `number`, and returns its answer.
-    pub fn take(&mut self, link: &mut Link, step: GroupStep, number: i64) -> String {
+    pub fn take(&mut self, link: &mut RetryingConnection, step: GroupStep, number: i64) -> String {
         self.find_coordinator(link);
         match step {
             GroupStep::Classic(step) => {
@@ -58,7 +58,12 @@ impl Group {
     }
 
     /// Returns the request that commits `offset` in a transaction, without the fields of the producer.
-    pub fn transactional_commit(&mut self, link: &mut Link, commit: Commit, offset: i64) -> TxnOffsetCommitRequest {
+    pub fn transactional_commit(
+        &mut self,
+        link: &mut RetryingConnection,
+        commit: Commit,
+        offset: i64,
+    ) -> TxnOffsetCommitRequest {
         self.find_coordinator(link);
         let (member_id, epoch) = self.committer(commit);
         let partition = TxnOffsetCommitRequestPartition::default()
@@ -72,7 +77,7 @@ impl Group {
             .with_topics(vec![topic.with_partitions(vec![partition])])
     }
 
-    fn find_coordinator(&mut self, link: &mut Link) {
+    fn find_coordinator(&mut self, link: &mut RetryingConnection) {
         if !std::mem::replace(&mut self.has_coordinator, true) {
             link.find(Coordinator::Group);
         }
@@ -86,7 +91,7 @@ impl Group {
         }
     }
 
-    fn commit(&self, link: &mut Link, commit: Commit, offset: i64) -> String {
+    fn commit(&self, link: &mut RetryingConnection, commit: Commit, offset: i64) -> String {
         let (member_id, epoch) = self.committer(commit);
         let partition = OffsetCommitRequestPartition::default()
             .with_partition_index(commit.partition as i32)
@@ -100,7 +105,7 @@ impl Group {
         link.outcome(9, &request, |response| response.topics[0].partitions[0].error_code)
     }
 
-    fn fetch_offsets(&self, link: &mut Link, require_stable: bool) -> String {
+    fn fetch_offsets(&self, link: &mut RetryingConnection, require_stable: bool) -> String {
         let topic = OffsetFetchRequestTopic::default()
             .with_name(self.names.topic())
             .with_partition_indexes((0..PARTITIONS as i32).collect());
@@ -117,7 +122,7 @@ impl Group {
         format!("{}: {}", error_name(response.error_code), offsets.join(", "))
     }
 
-    fn delete_offset(&self, link: &mut Link, partition: usize) -> String {
+    fn delete_offset(&self, link: &mut RetryingConnection, partition: usize) -> String {
         let partition = OffsetDeleteRequestPartition::default().with_partition_index(partition as i32);
         let topic = OffsetDeleteRequestTopic::default().with_name(self.names.topic()).with_partitions(vec![partition]);
         let request = OffsetDeleteRequest::default().with_group_id(self.names.group()).with_topics(vec![topic]);

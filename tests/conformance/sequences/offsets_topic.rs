@@ -7,9 +7,9 @@ use kafka_protocol::messages::{IncrementalAlterConfigsRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
 use super::group::Group;
-use super::partition_log::{Isolation, Log, batches, is_marker};
-use super::resource_names::Names;
-use super::retrying_connection::{Link, eventually};
+use super::partition_log::{Isolation, PartitionLog, batches, is_marker};
+use super::resource_names::ResourceNames;
+use super::retrying_connection::{RetryingConnection, eventually};
 use super::steps::{Commit, GroupStep, Setup};
 use crate::batch;
 
@@ -25,18 +25,18 @@ const COMPACTIONS: usize = 4;
 
 /// Compacts the topic on the broker at `address` until all markers that may go are gone. Returns its batches.
 pub fn compact(address: &str) -> Vec<Vec<u8>> {
-    let link = &mut Link::open(address);
-    let names = Names { seed: 0, attempt: usize::MAX };
-    Log::create_topic(link, names, Setup::default());
+    let link = &mut RetryingConnection::open(address);
+    let names = ResourceNames { seed: 0, attempt: usize::MAX };
+    PartitionLog::create_topic(link, names, Setup::default());
     let mut group = Group::new(address, names);
-    let mut commit = |link: &mut Link| {
+    let mut commit = |link: &mut RetryingConnection| {
         assert_eq!(group.take(link, GroupStep::CommitOffset(Commit { partition: 0, member: None }), 0), "None");
     };
     commit(link);
     configure(link, OF_BROKER, "", &[("log.cleaner.dedupe.buffer.size", "4000000")]);
     let configs = [("segment.ms", "1"), ("delete.retention.ms", "0"), ("min.cleanable.dirty.ratio", "0")];
     configure(link, OF_TOPIC, TOPIC, &configs);
-    let log = Log::new(TopicName(StrBytes::from_static_str(TOPIC)), 0, Setup::default());
+    let log = PartitionLog::new(TopicName(StrBytes::from_static_str(TOPIC)), 0, Setup::default());
     if let Some(open) = log.open_transaction(link) {
         let responses = log.fetch_all(link, open, 1 << 20, Isolation::Uncommitted);
         let records = batch::decode(batches(&responses[0])[0]);
@@ -69,7 +69,7 @@ pub fn left_of(producer_ids: &[i64], batches: &[Vec<u8>]) -> String {
     format!("offsets by producer id: {offsets:?}{}", if piles_up { MARKERS_PILE_UP } else { "" })
 }
 
-fn configure(link: &mut Link, kind: i8, name: &'static str, configs: &[(&'static str, &'static str)]) {
+fn configure(link: &mut RetryingConnection, kind: i8, name: &'static str, configs: &[(&'static str, &'static str)]) {
     let text = StrBytes::from_static_str;
     let config = |&(key, value)| AlterableConfig::default().with_name(text(key)).with_value(Some(text(value)));
     let resource = AlterConfigsResource::default()

@@ -12,9 +12,9 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::resource_names::Names;
-use super::retrying_connection::{Link, eventually};
-use super::steps::{Change, LogStep, PARTITIONS, Setup};
+use super::resource_names::ResourceNames;
+use super::retrying_connection::{RetryingConnection, eventually};
+use super::steps::{LogStep, PARTITIONS, RecordChange, Setup};
 use crate::batch::{self, Identity, Record};
 use crate::raw::error_name;
 
@@ -39,7 +39,7 @@ pub enum Isolation {
 }
 
 /// One partition on one broker.
-pub struct Log {
+pub struct PartitionLog {
     topic: TopicName,
     pub partition: i32,
     setup: Setup,
@@ -49,14 +49,14 @@ pub struct Log {
     may_change: bool,
 }
 
-impl Log {
+impl PartitionLog {
     /// Describes a partition that exists, and whose log begins at offset 0.
-    pub fn new(topic: TopicName, partition: i32, setup: Setup) -> Log {
-        Log { topic, partition, setup, start_offset: 0, rolls: 0, may_change: false }
+    pub fn new(topic: TopicName, partition: i32, setup: Setup) -> PartitionLog {
+        PartitionLog { topic, partition, setup, start_offset: 0, rolls: 0, may_change: false }
     }
 
     /// Creates the topic of a sequence, and waits until the broker serves its partitions.
-    pub fn create_topic(link: &mut Link, names: Names, setup: Setup) -> Vec<Log> {
+    pub fn create_topic(link: &mut RetryingConnection, names: ResourceNames, setup: Setup) -> Vec<PartitionLog> {
         let configs = [
             ("cleanup.policy", "compact,delete"),
             ("retention.ms", "-1"),
@@ -77,7 +77,7 @@ impl Log {
         let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(60_000);
         assert_eq!(link.outcome(7, &request, |response| response.topics[0].error_code), "None");
         let open = |partition| {
-            let log = Log::new(names.topic(), partition, setup);
+            let log = PartitionLog::new(names.topic(), partition, setup);
             log.end_offset(link);
             log
         };
@@ -85,7 +85,7 @@ impl Log {
     }
 
     /// Takes the step with the number `number`, and returns its answer.
-    pub fn take(&mut self, link: &mut Link, step: &LogStep, number: i64) -> String {
+    pub fn take(&mut self, link: &mut RetryingConnection, step: &LogStep, number: i64) -> String {
         match *step {
             LogStep::Produce(ref changes) => format!("{:?}", self.append_plain(link, &records(changes, number))),
             LogStep::Read { from_percent, max_bytes } => self.read(link, from_percent, max_bytes),
@@ -98,7 +98,7 @@ impl Log {
     /// Sends a batch in a Produce request of `version`. Returns its offset or the name of the error.
     pub fn append(
         &self,
-        link: &mut Link,
+        link: &mut RetryingConnection,
         version: i16,
         id: Option<TransactionalId>,
         batch: &[u8],
@@ -116,18 +116,18 @@ impl Log {
         if response.error_code == 0 { Ok(response.base_offset) } else { Err(error_name(response.error_code)) }
     }
 
-    fn append_plain(&self, link: &mut Link, records: &[Record]) -> Result<i64, String> {
+    fn append_plain(&self, link: &mut RetryingConnection, records: &[Record]) -> Result<i64, String> {
         self.append(link, 12, None, &batch::encode(Identity::NONE, records))
     }
 
-    fn roll(&mut self, link: &mut Link) -> Result<i64, String> {
+    fn roll(&mut self, link: &mut RetryingConnection) -> Result<i64, String> {
         (self.rolls, self.may_change) = (self.rolls + 1, true);
         self.append_plain(link, &[keyed("roll")])
     }
 
     /// Has the log compacted, by ending the segment with two records of one key.
     /// The removal of the first record shows that the cleaner has compacted all earlier ones.
-    fn compact(&mut self, link: &mut Link) -> String {
+    fn compact(&mut self, link: &mut RetryingConnection) -> String {
         let offset = self.append_plain(link, &[keyed("end"), keyed("end")]).unwrap();
         self.roll(link).unwrap();
         if let Some(open) = self.open_transaction(link) {
@@ -139,18 +139,18 @@ impl Log {
     }
 
     /// Returns the last stable offset if that is not the end of the log.
-    pub fn open_transaction(&self, link: &mut Link) -> Option<i64> {
+    pub fn open_transaction(&self, link: &mut RetryingConnection) -> Option<i64> {
         let response = self.fetch(link, self.start_offset, 1, Isolation::Committed);
         Some(response.last_stable_offset).filter(|stable| *stable < response.high_watermark)
     }
 
     /// Returns whether the log has a record at `offset`.
-    pub fn has_record(&self, link: &mut Link, offset: i64) -> bool {
+    pub fn has_record(&self, link: &mut RetryingConnection, offset: i64) -> bool {
         let response = self.fetch(link, offset, 1, Isolation::Uncommitted);
         batches(&response).into_iter().flat_map(batch::decode).any(|(found, _)| found == offset)
     }
 
-    fn delete_records(&mut self, link: &mut Link, percent: i64) -> String {
+    fn delete_records(&mut self, link: &mut RetryingConnection, percent: i64) -> String {
         let offset = self.offset_at(link, percent);
         let partition = DeleteRecordsPartition::default().with_partition_index(self.partition).with_offset(offset);
         let topic = DeleteRecordsTopic::default().with_name(self.topic.clone()).with_partitions(vec![partition]);
@@ -164,7 +164,7 @@ impl Log {
     }
 
     /// Describes what consumers of both isolation levels get.
-    fn read(&self, link: &mut Link, from_percent: i64, max_bytes: i32) -> String {
+    fn read(&self, link: &mut RetryingConnection, from_percent: i64, max_bytes: i32) -> String {
         let from = self.offset_at(link, from_percent);
         // Two equal passes show that no compaction has replaced a segment between the fetches of one.
         let mut last = None;
@@ -202,17 +202,23 @@ impl Log {
         records.iter().map(show).collect::<Vec<_>>().join(" ")
     }
 
-    fn offset_at(&self, link: &mut Link, percent: i64) -> i64 {
+    fn offset_at(&self, link: &mut RetryingConnection, percent: i64) -> i64 {
         self.start_offset + (self.end_offset(link) - self.start_offset) * percent / 100
     }
 
     /// Returns the high watermark.
-    pub fn end_offset(&self, link: &mut Link) -> i64 {
+    pub fn end_offset(&self, link: &mut RetryingConnection) -> i64 {
         self.fetch(link, self.start_offset, 1, Isolation::Uncommitted).high_watermark
     }
 
     /// Returns the responses that a consumer gets from `offset` to the end of the log; at least one.
-    pub fn fetch_all(&self, link: &mut Link, mut offset: i64, max_bytes: i32, level: Isolation) -> Vec<PartitionData> {
+    pub fn fetch_all(
+        &self,
+        link: &mut RetryingConnection,
+        mut offset: i64,
+        max_bytes: i32,
+        level: Isolation,
+    ) -> Vec<PartitionData> {
         let mut responses = Vec::new();
         loop {
             let response = self.fetch(link, offset, max_bytes, level);
@@ -226,7 +232,7 @@ impl Log {
         }
     }
 
-    fn fetch(&self, link: &mut Link, offset: i64, max_bytes: i32, level: Isolation) -> PartitionData {
+    fn fetch(&self, link: &mut RetryingConnection, offset: i64, max_bytes: i32, level: Isolation) -> PartitionData {
         let partition = FetchPartition::default()
             .with_partition(self.partition)
             .with_fetch_offset(offset)
@@ -241,10 +247,10 @@ impl Log {
 }
 
 /// Returns the records for `changes` in the step with the number `number`.
-pub fn records(changes: &[Change], number: i64) -> Vec<Record> {
-    let record = |change: &Change| match change {
-        Change::Put(key) => Record { value: Some(number.to_string().into()), ..keyed(&format!("k{key}")) },
-        Change::Delete(key) => Record { value: None, ..keyed(&format!("k{key}")) },
+pub fn records(changes: &[RecordChange], number: i64) -> Vec<Record> {
+    let record = |change: &RecordChange| match change {
+        RecordChange::Put(key) => Record { value: Some(number.to_string().into()), ..keyed(&format!("k{key}")) },
+        RecordChange::Delete(key) => Record { value: None, ..keyed(&format!("k{key}")) },
     };
     changes.iter().map(record).collect()
 }

@@ -1,10 +1,10 @@
 //! Plays a sequence on one broker.
 
 use super::group::Group;
-use super::partition_log::Log;
+use super::partition_log::PartitionLog;
 use super::producers::Producers;
-use super::resource_names::{Names, SHORT_TIMEOUTS};
-use super::retrying_connection::{Link, caught};
+use super::resource_names::{ResourceNames, SHORT_TIMEOUTS};
+use super::retrying_connection::{RetryingConnection, caught};
 use super::steps::{ProducerStep, Sender, Sequence, Step};
 
 /// The errors that count as one for a producer whose id is spent ([`Producers::is_spent`]).
@@ -21,23 +21,23 @@ pub struct Transcript {
 
 /// Plays `sequence` on the broker at `address`.
 pub fn play(address: &str, sequence: &Sequence) -> Transcript {
-    let mut attempts = (0..SHORT_TIMEOUTS.len()).map(|attempt| Names { seed: sequence.seed, attempt });
+    let mut attempts = (0..SHORT_TIMEOUTS.len()).map(|attempt| ResourceNames { seed: sequence.seed, attempt });
     let played = attempts.find_map(|names| Player::new(address, names, sequence).play(&sequence.steps));
     played.unwrap_or_else(|| panic!("seed {}: {address} is too slow for the longest time-out", sequence.seed))
 }
 
 /// All clients of one attempt to play a sequence.
 struct Player {
-    links: [Link; 2],
-    logs: Vec<Log>,
+    links: [RetryingConnection; 2],
+    logs: Vec<PartitionLog>,
     producers: Producers,
     group: Group,
 }
 
 impl Player {
-    fn new(address: &str, names: Names, sequence: &Sequence) -> Player {
-        let mut links = [Link::open(address), Link::open(address)];
-        let logs = Log::create_topic(&mut links[0], names, sequence.setup);
+    fn new(address: &str, names: ResourceNames, sequence: &Sequence) -> Player {
+        let mut links = [RetryingConnection::open(address), RetryingConnection::open(address)];
+        let logs = PartitionLog::create_topic(&mut links[0], names, sequence.setup);
         Player { links, logs, producers: Producers::new(names), group: Group::new(address, names) }
     }
 
@@ -68,7 +68,7 @@ impl Player {
             Step::Producer(sender, step) => self.send(*sender, step, number),
             Step::TimeOut => producers.await_time_out(&mut links[0]),
             Step::Group(step) => group.take(&mut links[0], *step, number),
-            Step::Log { partition, step } => logs[*partition].take(&mut links[0], step, number),
+            Step::Partition { partition, step } => logs[*partition].take(&mut links[0], step, number),
         }
     }
 

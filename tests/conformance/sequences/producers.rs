@@ -10,28 +10,28 @@ use kafka_protocol::messages::{
     InitProducerIdRequest, ProducerId, TxnOffsetCommitRequest,
 };
 
-use super::partition_log::{ATTRIBUTES_AT, Log, TRANSACTIONAL};
-use super::resource_names::{Names, SHORT_TIMEOUTS};
-use super::retrying_connection::{Link, eventually};
-use super::steps::{Epoch, HASTY, Numbering, PRODUCERS, Sender, Version};
+use super::partition_log::{ATTRIBUTES_AT, PartitionLog, TRANSACTIONAL};
+use super::resource_names::{ResourceNames, SHORT_TIMEOUTS};
+use super::retrying_connection::{RetryingConnection, eventually};
+use super::steps::{Epoch, HASTY, Numbering, PRODUCERS, Sender, TransactionVersion};
 use crate::batch::{self, Identity, Record};
 use crate::raw::error_name;
 
 const LONG_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// A producer id with an epoch.
-type Instance = (ProducerId, i16);
-const NO_INSTANCE: Instance = (ProducerId(-1), -1);
+type ProducerInstance = (ProducerId, i16);
+const NO_INSTANCE: ProducerInstance = (ProducerId(-1), -1);
 
 /// The state that the producers of a sequence have learned from one broker.
 pub struct Producers {
-    names: Names,
+    names: ResourceNames,
     /// The producer ids in the order in which the producers got them. Answers have the index instead of the id.
     pub ids: Vec<i64>,
     /// The latest and the previous instance of each transactional id.
-    instances: [[Instance; 2]; PRODUCERS],
+    instances: [[ProducerInstance; 2]; PRODUCERS],
     /// The next sequence number and the last accepted batch, by instance and partition.
-    written: BTreeMap<(Instance, i32), (i32, Vec<u8>)>,
+    written: BTreeMap<(ProducerInstance, i32), (i32, Vec<u8>)>,
     /// `true` for each producer whose last epoch the broker has used up to abort a transaction. Kafka changes the
     /// producer id at once, and Ottla when the producer asks for one (docs/coming-from-kafka.md).
     pub is_spent: [bool; PRODUCERS],
@@ -42,7 +42,7 @@ pub struct Producers {
 }
 
 impl Producers {
-    pub fn new(names: Names) -> Producers {
+    pub fn new(names: ResourceNames) -> Producers {
         Producers {
             names,
             ids: Vec::new(),
@@ -61,7 +61,13 @@ impl Producers {
     }
 
     /// Sends InitProducerId, with the instance that `epoch` selects or without one.
-    pub fn init(&mut self, link: &mut Link, producer: usize, epoch: Option<Epoch>, is_short: bool) -> String {
+    pub fn init(
+        &mut self,
+        link: &mut RetryingConnection,
+        producer: usize,
+        epoch: Option<Epoch>,
+        is_short: bool,
+    ) -> String {
         let instance = epoch.map_or(NO_INSTANCE, |epoch| self.instance(producer, epoch));
         let timeout = if is_short { SHORT_TIMEOUTS[self.names.attempt] } else { LONG_TIMEOUT };
         let request = InitProducerIdRequest::default()
@@ -74,7 +80,7 @@ impl Producers {
     }
 
     /// Aborts the open transactions, by starting a new instance of each producer.
-    pub fn fence_all(&mut self, link: &mut Link) {
+    pub fn fence_all(&mut self, link: &mut RetryingConnection) {
         for producer in 0..PRODUCERS {
             if self.instances[producer][0] != NO_INSTANCE {
                 self.init(link, producer, None, false);
@@ -82,7 +88,7 @@ impl Producers {
         }
     }
 
-    pub fn add_partition(&mut self, link: &mut Link, sender: Sender, partition: usize) -> String {
+    pub fn add_partition(&mut self, link: &mut RetryingConnection, sender: Sender, partition: usize) -> String {
         let (id, epoch) = self.writer(sender);
         let topic = AddPartitionsToTxnTopic::default().with_name(self.names.topic());
         let request = AddPartitionsToTxnRequest::default()
@@ -97,9 +103,9 @@ impl Producers {
 
     pub fn produce(
         &mut self,
-        link: &mut Link,
+        link: &mut RetryingConnection,
         sender: Sender,
-        log: &mut Log,
+        log: &mut PartitionLog,
         records: &[Record],
         numbering: Numbering,
     ) -> String {
@@ -110,7 +116,7 @@ impl Producers {
         let identity = Identity { producer_id: *instance.0, epoch: instance.1, sequence };
         let new = || batch::with_header(&batch::encode(identity, records), ATTRIBUTES_AT, &[TRANSACTIONAL]);
         let batch = if is_repeated { last.clone() } else { new() };
-        let version = if sender.version == Version::V1 { 11 } else { 12 };
+        let version = if sender.version == TransactionVersion::V1 { 11 } else { 12 };
         let appended = log.append(link, version, Some(self.names.transactional_id(sender.producer)), &batch);
         if appended.is_ok() && !is_repeated {
             (*next, *last) = (sequence + records.len() as i32, batch);
@@ -118,7 +124,7 @@ impl Producers {
         format!("{appended:?}")
     }
 
-    pub fn add_offsets(&mut self, link: &mut Link, sender: Sender) -> String {
+    pub fn add_offsets(&mut self, link: &mut RetryingConnection, sender: Sender) -> String {
         let (id, epoch) = self.writer(sender);
         let request = AddOffsetsToTxnRequest::default()
             .with_transactional_id(self.names.transactional_id(sender.producer))
@@ -129,37 +135,42 @@ impl Producers {
     }
 
     /// Adds the producer to `request` and sends it.
-    pub fn commit_offset(&mut self, link: &mut Link, sender: Sender, request: TxnOffsetCommitRequest) -> String {
+    pub fn commit_offset(
+        &mut self,
+        link: &mut RetryingConnection,
+        sender: Sender,
+        request: TxnOffsetCommitRequest,
+    ) -> String {
         let (id, epoch) = self.writer(sender);
         let request = request
             .with_transactional_id(self.names.transactional_id(sender.producer))
             .with_producer_id(id)
             .with_producer_epoch(epoch);
         // Below version 4, Kafka's error depends on the requests of other clients that it verifies at the same time.
-        let version = if sender.version == Version::V1 { 4 } else { 5 };
+        let version = if sender.version == TransactionVersion::V1 { 4 } else { 5 };
         link.outcome(version, &request, |response| response.topics[0].partitions[0].error_code)
     }
 
     /// Sends EndTxn, and waits for the markers.
-    pub fn end(&mut self, link: &mut Link, sender: Sender, commits: bool) -> String {
+    pub fn end(&mut self, link: &mut RetryingConnection, sender: Sender, commits: bool) -> String {
         let (id, epoch) = self.instance(sender.producer, sender.epoch);
         let request = EndTxnRequest::default()
             .with_transactional_id(self.names.transactional_id(sender.producer))
             .with_producer_id(id)
             .with_producer_epoch(epoch)
             .with_committed(commits);
-        let version = if sender.version == Version::V1 { 3 } else { 5 };
+        let version = if sender.version == TransactionVersion::V1 { 3 } else { 5 };
         let response = link.ask(version, &request, |response| response.error_code);
         self.conclude(link, sender.producer, response.error_code, (response.producer_id, response.producer_epoch))
     }
 
     /// Waits until [`HASTY`] has no transaction with a short time-out. Returns the state of its transactional id.
-    pub fn await_time_out(&mut self, link: &mut Link) -> String {
+    pub fn await_time_out(&mut self, link: &mut RetryingConnection) -> String {
         if let Some(begun) = self.begun.take()
             && &*self.describe(link, HASTY).transaction_state == "Ongoing"
         {
-            // Asking earlier would only cost CPU time.
-            std::thread::park_timeout(SHORT_TIMEOUTS[self.names.attempt].saturating_sub(begun.elapsed()));
+            let rest = SHORT_TIMEOUTS[self.names.attempt].saturating_sub(begun.elapsed());
+            testkit::pass_time(rest, "the transaction times out; asking earlier would only cost CPU time");
         }
         let busy: &[&str] = if self.has_short_timeout { &["Ongoing", "Prepare"] } else { &["Prepare"] };
         self.await_state(link, HASTY, busy)
@@ -167,7 +178,13 @@ impl Producers {
 
     /// Stores the instance from a response, and waits for the markers that the request has caused. Returns the answer
     /// of the step.
-    fn conclude(&mut self, link: &mut Link, producer: usize, code: i16, instance: Instance) -> String {
+    fn conclude(
+        &mut self,
+        link: &mut RetryingConnection,
+        producer: usize,
+        code: i16,
+        instance: ProducerInstance,
+    ) -> String {
         let mut answer = error_name(code);
         if code == 0 && instance != NO_INSTANCE {
             let [latest, _] = self.instances[producer];
@@ -183,7 +200,7 @@ impl Producers {
     }
 
     /// Waits until the state of a transactional id begins with none of `busy`, and describes it.
-    fn await_state(&mut self, link: &mut Link, producer: usize, busy: &[&str]) -> String {
+    fn await_state(&mut self, link: &mut RetryingConnection, producer: usize, busy: &[&str]) -> String {
         let described = eventually(|| {
             let described = self.describe(link, producer);
             let state = described.transaction_state.to_string();
@@ -199,21 +216,21 @@ impl Producers {
         format!("{} as {instance} in {partitions} partitions", &*described.transaction_state)
     }
 
-    fn describe(&self, link: &mut Link, producer: usize) -> TransactionState {
+    fn describe(&self, link: &mut RetryingConnection, producer: usize) -> TransactionState {
         let ids = vec![self.names.transactional_id(producer)];
         let request = DescribeTransactionsRequest::default().with_transactional_ids(ids);
         link.ask(0, &request, |response| response.transaction_states[0].error_code).transaction_states.remove(0)
     }
 
     /// Returns the instance for a request that may begin a transaction.
-    fn writer(&mut self, sender: Sender) -> Instance {
+    fn writer(&mut self, sender: Sender) -> ProducerInstance {
         if sender.producer == HASTY && self.has_short_timeout {
             self.begun.get_or_insert_with(Instant::now);
         }
         self.instance(sender.producer, sender.epoch)
     }
 
-    fn instance(&self, producer: usize, epoch: Epoch) -> Instance {
+    fn instance(&self, producer: usize, epoch: Epoch) -> ProducerInstance {
         let [latest, previous] = self.instances[producer];
         match epoch {
             Epoch::Latest => latest,
@@ -222,7 +239,7 @@ impl Producers {
         }
     }
 
-    fn show(&self, (id, epoch): Instance) -> String {
+    fn show(&self, (id, epoch): ProducerInstance) -> String {
         format!("id {} epoch {epoch}", self.ids.iter().take_while(|known| **known != *id).count())
     }
 }

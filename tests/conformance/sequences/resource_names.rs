@@ -11,13 +11,13 @@ pub const SHORT_TIMEOUTS: [Duration; 3] = [Duration::from_secs(1), Duration::fro
 
 /// One attempt to play a sequence, which shares no name with another one.
 #[derive(Clone, Copy)]
-pub struct Names {
+pub struct ResourceNames {
     pub seed: u64,
     /// An index of [`SHORT_TIMEOUTS`].
     pub attempt: usize,
 }
 
-impl Names {
+impl ResourceNames {
     pub fn topic(self) -> TopicName {
         TopicName(self.of("topic"))
     }

@@ -1,8 +1,7 @@
 //! Sends requests as a client does, which repeats them after retriable errors, and waits for conditions.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::thread::park_timeout;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::FindCoordinatorRequest;
@@ -30,15 +29,15 @@ pub enum Coordinator {
 }
 
 /// A connection to one of the compared brokers.
-pub struct Link(pub Connection);
+pub struct RetryingConnection(pub Connection);
 
-impl Link {
+impl RetryingConnection {
     /// Connects to `address`, and returns when the broker has accepted the connection.
     /// So the broker sees the links in the order in which they were opened.
-    pub fn open(address: &str) -> Link {
+    pub fn open(address: &str) -> RetryingConnection {
         let mut connection = Connection::to(address);
         connection.call(0, &kafka_protocol::messages::ApiVersionsRequest::default());
-        Link(connection)
+        RetryingConnection(connection)
     }
 
     /// Sends a request until the error code that `code` finds in the response is not retriable. Returns the response.
@@ -50,7 +49,7 @@ impl Link {
         })
     }
 
-    /// Sends a request like [`Link::ask`], and returns the name of the error code.
+    /// Sends a request like [`RetryingConnection::ask`], and returns the name of the error code.
     pub fn outcome<R: Request>(&mut self, version: i16, request: &R, code: impl Fn(&R::Response) -> i16) -> String {
         error_name(code(&self.ask(version, request, &code)))
     }
@@ -72,14 +71,9 @@ pub fn caught<T>(action: impl FnOnce() -> T) -> Result<T, String> {
 /// Calls `attempt` with growing pauses until it succeeds. Panics with its last error after [`PATIENCE`], or after the
 /// seconds in `OTTLA_PATIENCE`.
 pub fn eventually<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {
-    let begun = Instant::now();
     let seconds = std::env::var("OTTLA_PATIENCE").map(|seconds| seconds.parse().expect("a number"));
     let patience = seconds.map_or(PATIENCE, Duration::from_secs);
-    loop {
-        match attempt() {
-            Ok(value) => return value,
-            Err(state) => assert!(begun.elapsed() < patience, "still {state} after {patience:?}"),
-        }
-        park_timeout((begun.elapsed() / 2).clamp(Duration::from_millis(3), Duration::from_millis(500)));
-    }
+    let mut state = String::new();
+    let value = testkit::poll(patience, || attempt().map_err(|error| state = error).ok());
+    value.unwrap_or_else(|| panic!("still {state} after {patience:?}"))
 }

@@ -35,7 +35,7 @@ pub enum Step {
     /// Waits until the open transaction of [`HASTY`] has timed out, if it has one with a short time-out.
     TimeOut,
     Group(GroupStep),
-    Log {
+    Partition {
         partition: usize,
         step: LogStep,
     },
@@ -46,7 +46,7 @@ pub enum Step {
 pub struct Sender {
     pub producer: usize,
     pub epoch: Epoch,
-    pub version: Version,
+    pub version: TransactionVersion,
     /// The connection to use: 0 is the older one of two.
     pub connection: usize,
 }
@@ -64,7 +64,7 @@ pub enum Epoch {
 
 /// The version of the transaction protocol: before KIP-890, or with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Version {
+pub enum TransactionVersion {
     V1,
     V2,
 }
@@ -80,7 +80,7 @@ pub enum ProducerStep {
     AddPartition(usize),
     Produce {
         partition: usize,
-        records: Vec<Change>,
+        records: Vec<RecordChange>,
         numbering: Numbering,
     },
     AddOffsets,
@@ -91,7 +91,7 @@ pub enum ProducerStep {
 
 /// A record, by the number of its key. The value of a `Put` is the number of its step.
 #[derive(Clone, Copy, Debug)]
-pub enum Change {
+pub enum RecordChange {
     Put(u64),
     Delete(u64),
 }
@@ -149,7 +149,7 @@ pub enum ConsumerStep {
 #[derive(Clone, Debug)]
 pub enum LogStep {
     /// Writes records outside of transactions.
-    Produce(Vec<Change>),
+    Produce(Vec<RecordChange>),
     /// Reads from a point between the start and the end of the log to its end.
     Read { from_percent: i64, max_bytes: i32 },
     /// Deletes the records below a point between the start and the end of the log.

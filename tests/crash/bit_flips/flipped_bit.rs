@@ -19,7 +19,7 @@ const FLIPS_PER_UNPROTECTED: u64 = 5;
 const UNPROTECTED_LEN: u64 = 16;
 
 /// A bit of a file in the data directory, which a test flips, and the damage that may follow.
-pub struct Flip {
+pub struct BitFlip {
     /// The path of the file that contains the bit.
     pub path: PathBuf,
     at: u64,
@@ -28,9 +28,9 @@ pub struct Flip {
     pub damage: Damage,
 }
 
-impl Flip {
+impl BitFlip {
     /// Chooses a random bit in the data directory `dir`, without changing it. `topic` is the topic whose records may be damaged.
-    pub fn choose(dir: &Path, topic: &Topic, random: &mut Random) -> Flip {
+    pub fn choose(dir: &Path, topic: &Topic, random: &mut Random) -> BitFlip {
         let only_logs = random.below(FLIPS_PER_ANY_FILE) > 0;
         let mut files = files(dir);
         files.retain(|file| fs::metadata(file).unwrap().len() > 0 && (!only_logs || is_log(file)));
@@ -59,7 +59,7 @@ impl Flip {
                 _ => Damage::Batch { partition, first, next },
             };
         }
-        Flip { path, at, bit: random.below(8), damage }
+        BitFlip { path, at, bit: random.below(8), damage }
     }
 
     /// Flips the chosen bit in its file.
@@ -71,7 +71,7 @@ impl Flip {
     }
 }
 
-impl fmt::Display for Flip {
+impl fmt::Display for BitFlip {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let dir = self.path.parent().and_then(Path::file_name).unwrap_or_default();
         let file = self.path.file_name().unwrap_or_default();

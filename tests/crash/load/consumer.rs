@@ -8,10 +8,10 @@ use verdict::{Event, Kind, Phase, flags};
 
 use super::{PACE, Topic, records};
 use crate::batch;
-use crate::broker_process::Whereabouts;
+use crate::broker_process::SharedAddress;
 use crate::calls::{FETCH, fetch_request};
 use crate::campaign::Random;
-use crate::connection::Wire;
+use crate::connection::FallibleConnection;
 use crate::recorder::Pen;
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
@@ -22,19 +22,19 @@ const ROUNDS_PER_LISTING: u64 = 16;
 
 /// Reads records until the test stops all clients, and connects again after each crash of the broker. Returns 0, because a
 /// consumer has no producer id to renew.
-pub fn run(whereabouts: &Whereabouts, pen: Pen, topic: &Topic, seed: u64) -> u64 {
+pub fn run(shared_address: &SharedAddress, pen: Pen, topic: &Topic, seed: u64) -> u64 {
     let positions = vec![(0, false); usize::from(topic.partitions)];
     let mut consumer = Consumer { pen, topic, positions, random: Random(seed), last_timestamp: 0 };
-    while let Some((address, incarnation)) = whereabouts.find() {
-        let ended = Wire::to(&address).and_then(|mut wire| {
-            while !whereabouts.is_stopped() {
-                consumer.round(&mut wire, incarnation)?;
-                whereabouts.pause(PACE);
+    while let Some((address, incarnation)) = shared_address.find() {
+        let ended = FallibleConnection::to(&address).and_then(|mut connection| {
+            while !shared_address.is_stopped() {
+                consumer.round(&mut connection, incarnation)?;
+                shared_address.pause(PACE);
             }
             Ok(())
         });
         if ended.is_err() {
-            whereabouts.pause(Duration::from_millis(5));
+            shared_address.pause(Duration::from_millis(5));
         }
     }
     0
@@ -51,34 +51,34 @@ struct Consumer<'a> {
 }
 
 impl Consumer<'_> {
-    fn round(&mut self, wire: &mut Wire, incarnation: u16) -> io::Result<()> {
+    fn round(&mut self, connection: &mut FallibleConnection, incarnation: u16) -> io::Result<()> {
         for partition in 0..self.topic.partitions {
-            self.poll(wire, partition, incarnation)?;
+            self.poll(connection, partition, incarnation)?;
         }
         if self.random.below(ROUNDS_PER_LISTING) == 0 {
             let partition = self.random.below(u64::from(self.topic.partitions)) as u16;
             let asked = [-1, -2, -3, self.last_timestamp - self.random.below(50) as i64];
             for asked in asked.into_iter().filter(|asked| *asked >= -3) {
-                self.list(wire, partition, asked, incarnation)?;
+                self.list(connection, partition, asked, incarnation)?;
             }
         }
         Ok(())
     }
 
-    fn poll(&mut self, wire: &mut Wire, partition: u16, incarnation: u16) -> io::Result<()> {
+    fn poll(&mut self, connection: &mut FallibleConnection, partition: u16, incarnation: u16) -> io::Result<()> {
         let (offset, is_reset) = self.positions[usize::from(partition)];
         let mut event = self.pen.event(Kind::Poll, Phase::Invoke, self.topic.partition(partition), incarnation);
         (event.offset, event.flags) = (offset, if is_reset { flags::RESET } else { 0 });
         self.pen.write(event, &[]);
         let request = fetch_request(&self.topic.name, i32::from(partition), offset, FETCH_BYTES);
-        let answer = wire.call(FETCH, &request.with_max_wait_ms(5).with_min_bytes(1));
+        let answer = connection.call(FETCH, &request.with_max_wait_ms(5).with_min_bytes(1));
         let answer = answer.inspect_err(|_| self.pen.write(Event { phase: Phase::Info, ..event }, &[]))?;
         let Some(data) = answer.responses.first().and_then(|topic| topic.partitions.first()) else {
             return Err(io::Error::other("no response for the partition"));
         };
         if data.error_code != 0 {
             self.pen.write(Event { phase: Phase::Fail, error: data.error_code, ..event }, &[]);
-            return self.recover(wire, partition, data.error_code);
+            return self.recover(connection, partition, data.error_code);
         }
         let (mut entries, mut damaged) = (Vec::new(), None);
         for batch in records::split(data.records.as_deref().unwrap_or_default()) {
@@ -106,12 +106,12 @@ impl Consumer<'_> {
     /// Moves the consumer's position in a partition after an error. If the offset is outside of the log, the consumer continues
     /// at the log start offset or the log end offset, whichever is nearer. If the record is damaged, it continues with the next
     /// offset.
-    fn recover(&mut self, wire: &mut Wire, partition: u16, error: i16) -> io::Result<()> {
+    fn recover(&mut self, connection: &mut FallibleConnection, partition: u16, error: i16) -> io::Result<()> {
         let position = &mut self.positions[usize::from(partition)];
         match error {
             OFFSET_OUT_OF_RANGE => {
-                let (error, start, _) = wire.list_offsets(&self.topic.name, i32::from(partition), -2)?;
-                let (_, end, _) = wire.list_offsets(&self.topic.name, i32::from(partition), -1)?;
+                let (error, start, _) = connection.list_offsets(&self.topic.name, i32::from(partition), -2)?;
+                let (_, end, _) = connection.list_offsets(&self.topic.name, i32::from(partition), -1)?;
                 if error == 0 {
                     *position = (position.0.clamp(start, end.max(start)), true);
                 }
@@ -125,11 +125,17 @@ impl Consumer<'_> {
         }
     }
 
-    fn list(&mut self, wire: &mut Wire, partition: u16, asked: i64, incarnation: u16) -> io::Result<()> {
+    fn list(
+        &mut self,
+        connection: &mut FallibleConnection,
+        partition: u16,
+        asked: i64,
+        incarnation: u16,
+    ) -> io::Result<()> {
         let mut event = self.pen.event(Kind::ListOffsets, Phase::Invoke, self.topic.partition(partition), incarnation);
         event.aux = asked;
         self.pen.write(event, &[]);
-        let answer = wire.list_offsets(&self.topic.name, i32::from(partition), asked);
+        let answer = connection.list_offsets(&self.topic.name, i32::from(partition), asked);
         event.phase = Phase::Info;
         if let Ok((error, offset, timestamp)) = answer {
             (event.error, event.offset, event.value) = (error, offset, timestamp as u64);

@@ -7,12 +7,12 @@ use verdict::{Entry, Event, Kind, Phase};
 use super::{Topic, records};
 use crate::batch;
 use crate::calls::{FETCH, fetch_request};
-use crate::connection::Wire;
+use crate::connection::FallibleConnection;
 use crate::recorder::Pen;
 
 /// The damage that a test found when it read all records of a topic at its end.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Damage {
+pub struct DamageCounts {
     /// The number of offsets whose records the broker refused to return because they are damaged (CORRUPT_MESSAGE or
     /// KAFKA_STORAGE_ERROR).
     pub told: u64,
@@ -22,17 +22,26 @@ pub struct Damage {
 
 /// Reads all records of a topic at the end of a test, and records them with `pen` for the verdict. `incarnation` is the number of
 /// the broker's process. Fails if the broker doesn't respond, or if it returns an error that isn't about damage.
-pub fn read_all(wire: &mut Wire, pen: &mut Pen, topic: &Topic, incarnation: u16) -> io::Result<Damage> {
-    let mut damage = Damage::default();
+pub fn read_all(
+    connection: &mut FallibleConnection,
+    pen: &mut Pen,
+    topic: &Topic,
+    incarnation: u16,
+) -> io::Result<DamageCounts> {
+    let mut damage = DamageCounts::default();
     for partition in 0..topic.partitions {
-        let listed = |wire: &mut Wire, asked| match wire.list_offsets(&topic.name, i32::from(partition), asked)? {
+        let listed = |connection: &mut FallibleConnection, asked| match connection.list_offsets(
+            &topic.name,
+            i32::from(partition),
+            asked,
+        )? {
             (0, offset, _) => Ok(offset),
             (error, ..) => Err(io::Error::other(format!("ListOffsets of {}-{partition}: error {error}", topic.name))),
         };
-        let (mut offset, end) = (listed(wire, -2)?, listed(wire, -1)?);
+        let (mut offset, end) = (listed(connection, -2)?, listed(connection, -1)?);
         loop {
             let asked = offset;
-            let entries = fetch(wire, topic, partition, &mut offset, end, &mut damage)?;
+            let entries = fetch(connection, topic, partition, &mut offset, end, &mut damage)?;
             let event = pen.event(Kind::FinalRead, Phase::Ok, topic.partition(partition), incarnation);
             let count = entries.len() as u32;
             pen.write(Event { offset: asked, aux: end, count, ..event }, &entries);
@@ -47,17 +56,17 @@ pub fn read_all(wire: &mut Wire, pen: &mut Pen, topic: &Topic, incarnation: u16)
 /// Returns the next records of a partition from `offset` on, and moves `offset` behind them. Returns none only at the end of the
 /// partition, `end`. Counts damage in `damage`.
 fn fetch(
-    wire: &mut Wire,
+    connection: &mut FallibleConnection,
     topic: &Topic,
     partition: u16,
     offset: &mut i64,
     end: i64,
-    damage: &mut Damage,
+    damage: &mut DamageCounts,
 ) -> io::Result<Vec<Entry>> {
     const CORRUPT_MESSAGE: i16 = 2;
     const KAFKA_STORAGE_ERROR: i16 = 56;
     while *offset < end {
-        let response = wire.call(FETCH, &fetch_request(&topic.name, i32::from(partition), *offset, 1 << 20))?;
+        let response = connection.call(FETCH, &fetch_request(&topic.name, i32::from(partition), *offset, 1 << 20))?;
         let data = response.responses.first().and_then(|topic| topic.partitions.first());
         let data = data.ok_or_else(|| io::Error::other("no response for the partition"))?;
         let from = *offset;

@@ -9,12 +9,12 @@ use kafka_protocol::messages::{InitProducerIdRequest, ProduceRequest, ProducerId
 use verdict::event::value_of;
 use verdict::{Event, Kind, Phase, flags};
 
-use super::{Shape, Topic, produced, records};
+use super::{LoadShape, Topic, produced, records};
 use crate::batch::Identity;
-use crate::broker_process::Whereabouts;
+use crate::broker_process::SharedAddress;
 use crate::calls::{PRODUCE, produce_request};
 use crate::campaign::Random;
-use crate::connection::Wire;
+use crate::connection::FallibleConnection;
 use crate::recorder::Pen;
 
 /// The maximum number of batches that wait for their responses. The broker remembers the same number of batches per producer
@@ -28,14 +28,22 @@ const UNKNOWN_PRODUCER_ID: i16 = 59;
 
 /// Writes batches to one partition until the test stops all clients, and connects again after each crash of the broker. Returns
 /// how often the producer needed a new producer id.
-pub fn run(whereabouts: &Whereabouts, pen: Pen, topic: &Topic, partition: u16, shape: Shape, seed: u64) -> u64 {
+pub fn run(
+    shared_address: &SharedAddress,
+    pen: Pen,
+    topic: &Topic,
+    partition: u16,
+    shape: LoadShape,
+    seed: u64,
+) -> u64 {
     let waiting = VecDeque::new();
     let mut producer =
         Producer { pen, topic, partition, shape, random: Random(seed), identity: None, waiting, next: 0, renewals: 0 };
-    while let Some((address, incarnation)) = whereabouts.find() {
-        let ended = Wire::to(&address).and_then(|mut wire| producer.serve(whereabouts, &mut wire, incarnation));
+    while let Some((address, incarnation)) = shared_address.find() {
+        let ended = FallibleConnection::to(&address)
+            .and_then(|mut connection| producer.serve(shared_address, &mut connection, incarnation));
         if ended.is_err() {
-            whereabouts.pause(Duration::from_millis(5));
+            shared_address.pause(Duration::from_millis(5));
         }
     }
     producer.give_up();
@@ -46,12 +54,12 @@ struct Producer<'a> {
     pen: Pen,
     topic: &'a Topic,
     partition: u16,
-    shape: Shape,
+    shape: LoadShape,
     random: Random,
     /// The producer's id and epoch, with the sequence number of the next batch; `None` until the broker has assigned an id.
     identity: Option<Identity>,
     /// The batches that were sent and have no response yet. Each stands beside the event that describes its sending in the
-    /// client's ledger, the file with its requests and responses.
+    /// client's ledger.
     waiting: VecDeque<(Event, Vec<u8>)>,
     next: u64,
     renewals: u64,
@@ -60,27 +68,33 @@ struct Producer<'a> {
 impl Producer<'_> {
     /// Uses one connection to the broker until the test stops all clients: sends all unacknowledged batches again, then new ones,
     /// and receives the responses. Returns an error when the producer needs a new connection.
-    fn serve(&mut self, whereabouts: &Whereabouts, wire: &mut Wire, incarnation: u16) -> io::Result<()> {
+    fn serve(
+        &mut self,
+        shared_address: &SharedAddress,
+        connection: &mut FallibleConnection,
+        incarnation: u16,
+    ) -> io::Result<()> {
         if self.identity.is_none() {
-            self.identity = Some(init(wire)?);
+            self.identity = Some(init(connection)?);
         }
+        // The batches keep their sequence numbers, so a broker that has stored them must not store them again (KIP-98).
         for (_, batch) in &self.waiting {
-            wire.send(PRODUCE, &produce_request(&self.topic.name, i32::from(self.partition), batch.clone()))?;
+            connection.send(PRODUCE, &produce_request(&self.topic.name, i32::from(self.partition), batch.clone()))?;
         }
-        while !whereabouts.is_stopped() {
+        while !shared_address.is_stopped() {
             while self.waiting.len() < MAX_IN_FLIGHT {
-                self.send(wire, incarnation)?;
+                self.send(connection, incarnation)?;
             }
-            self.receive_response(wire, incarnation)?;
-            whereabouts.pause(self.shape.pace);
+            self.receive_response(connection, incarnation)?;
+            shared_address.pause(self.shape.pace);
         }
         while !self.waiting.is_empty() {
-            self.receive_response(wire, incarnation)?;
+            self.receive_response(connection, incarnation)?;
         }
         Ok(())
     }
 
-    fn send(&mut self, wire: &mut Wire, incarnation: u16) -> io::Result<()> {
+    fn send(&mut self, connection: &mut FallibleConnection, incarnation: u16) -> io::Result<()> {
         let identity = self.identity.as_mut().expect("`serve` sets it first");
         let count = 1 + self.random.below(self.shape.records_max);
         let values = value_of(self.pen.client(), self.next)..value_of(self.pen.client(), self.next + count);
@@ -92,11 +106,11 @@ impl Producer<'_> {
         identity.sequence += count as i32;
         self.pen.write(event, &entries);
         self.waiting.push_back((event, batch.clone()));
-        wire.send(PRODUCE, &produce_request(&self.topic.name, i32::from(self.partition), batch))
+        connection.send(PRODUCE, &produce_request(&self.topic.name, i32::from(self.partition), batch))
     }
 
-    fn receive_response(&mut self, wire: &mut Wire, incarnation: u16) -> io::Result<()> {
-        let (error, offset) = produced(&wire.receive::<ProduceRequest>(PRODUCE)?);
+    fn receive_response(&mut self, connection: &mut FallibleConnection, incarnation: u16) -> io::Result<()> {
+        let (error, offset) = produced(&connection.receive::<ProduceRequest>(PRODUCE)?);
         match error {
             0 | DUPLICATE_SEQUENCE_NUMBER => {
                 let (event, _) =
@@ -115,8 +129,7 @@ impl Producer<'_> {
         }
     }
 
-    /// Gives up all batches that wait for a response, and never sends them again. Notes in the client's ledger, the file with its
-    /// requests and responses, that nobody knows whether the broker has stored them.
+    /// Gives up all batches that wait for a response, and never sends them again. Notes in the client's ledger that nobody knows whether the broker has stored them.
     fn give_up(&mut self) {
         for (event, _) in self.waiting.drain(..) {
             self.pen.write(Event { phase: Phase::Info, ..event }, &[]);
@@ -124,13 +137,13 @@ impl Producer<'_> {
     }
 }
 
-fn init(wire: &mut Wire) -> io::Result<Identity> {
+fn init(connection: &mut FallibleConnection) -> io::Result<Identity> {
     let request = InitProducerIdRequest::default()
         .with_transactional_id(None)
         .with_transaction_timeout_ms(60_000)
         .with_producer_id(ProducerId(-1))
         .with_producer_epoch(-1);
-    let response = wire.call(4, &request)?;
+    let response = connection.call(4, &request)?;
     match response.error_code {
         0 => Ok(Identity { producer_id: *response.producer_id, epoch: response.producer_epoch, sequence: 0 }),
         error => Err(io::Error::other(format!("error {error}"))),

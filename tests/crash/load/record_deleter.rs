@@ -6,34 +6,34 @@ use std::time::Duration;
 use verdict::{Kind, Phase};
 
 use super::Topic;
-use crate::broker_process::Whereabouts;
+use crate::broker_process::SharedAddress;
 use crate::campaign::Random;
-use crate::connection::Wire;
+use crate::connection::FallibleConnection;
 use crate::recorder::Pen;
 
 const PACE: Duration = Duration::from_millis(25);
 
 /// Deletes records from random partitions until the test stops all clients, and connects again after each crash of the broker.
 /// Returns 0, because the client has no producer id to renew.
-pub fn run(whereabouts: &Whereabouts, mut pen: Pen, topic: &Topic, seed: u64) -> u64 {
+pub fn run(shared_address: &SharedAddress, mut pen: Pen, topic: &Topic, seed: u64) -> u64 {
     let mut random = Random(seed);
-    while let Some((address, incarnation)) = whereabouts.find() {
-        let _ = Wire::to(&address).and_then(|mut wire| {
-            while !whereabouts.is_stopped() {
+    while let Some((address, incarnation)) = shared_address.find() {
+        let _ = FallibleConnection::to(&address).and_then(|mut connection| {
+            while !shared_address.is_stopped() {
                 let partition = random.below(u64::from(topic.partitions)) as u16;
-                delete(&mut wire, &mut pen, topic, partition, incarnation, &mut random)?;
-                whereabouts.pause(PACE);
+                delete(&mut connection, &mut pen, topic, partition, incarnation, &mut random)?;
+                shared_address.pause(PACE);
             }
             Ok(())
         });
-        whereabouts.pause(Duration::from_millis(5));
+        shared_address.pause(Duration::from_millis(5));
     }
     0
 }
 
 /// Deletes a random number of records at the start of a partition, sometimes all of them.
 fn delete(
-    wire: &mut Wire,
+    connection: &mut FallibleConnection,
     pen: &mut Pen,
     topic: &Topic,
     partition: u16,
@@ -41,15 +41,15 @@ fn delete(
     random: &mut Random,
 ) -> io::Result<()> {
     let name = &topic.name;
-    let (_, start, _) = wire.list_offsets(name, i32::from(partition), -2)?;
-    let (_, end, _) = wire.list_offsets(name, i32::from(partition), -1)?;
+    let (_, start, _) = connection.list_offsets(name, i32::from(partition), -2)?;
+    let (_, end, _) = connection.list_offsets(name, i32::from(partition), -1)?;
     if start >= end {
         return Ok(());
     }
     let mut event = pen.event(Kind::DeleteRecords, Phase::Invoke, topic.partition(partition), incarnation);
     event.offset = start + 1 + random.below((end - start) as u64) as i64;
     pen.write(event, &[]);
-    let answer = wire.delete_records(name, i32::from(partition), event.offset);
+    let answer = connection.delete_records(name, i32::from(partition), event.offset);
     event.phase = Phase::Info;
     if let Ok((error, start)) = answer {
         (event.error, event.offset) = (error, start);

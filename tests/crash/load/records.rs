@@ -7,11 +7,17 @@ use verdict::Entry;
 use verdict::event::{client_of, counter_of};
 
 use crate::batch::{self, Identity, Record, crc32c};
-use crate::load::{Shape, Topic};
+use crate::load::{LoadShape, Topic};
 
 /// Returns a batch from the producer `by` with one record for each number in `values`, which identifies the record. Also returns
 /// an entry for each record, its description for the client's ledger.
-pub fn make(topic: &Topic, partition: u16, values: Range<u64>, shape: Shape, by: Identity) -> (Vec<u8>, Vec<Entry>) {
+pub fn make(
+    topic: &Topic,
+    partition: u16,
+    values: Range<u64>,
+    shape: LoadShape,
+    by: Identity,
+) -> (Vec<u8>, Vec<Entry>) {
     let records: Vec<Record> = values.map(|value| record(topic, partition, value, shape.value_bytes_max)).collect();
     let batch = batch::encode(by, &records);
     let timestamp = timestamp(&batch);
@@ -20,7 +26,7 @@ pub fn make(topic: &Topic, partition: u16, values: Range<u64>, shape: Shape, by:
     (batch, entries)
 }
 
-/// Returns a description of each record in a fetched batch, for the client's ledger (the file with its requests and responses).
+/// Returns a description of each record in a fetched batch, for the client's ledger.
 /// Returns `None` if the batch has a wrong checksum or version.
 pub fn read(topic: &Topic, batch: &[u8]) -> Option<Vec<Entry>> {
     let is_whole =

@@ -7,10 +7,10 @@ use std::time::Duration;
 use verdict::Durability;
 
 use super::{IMAGE_BYTES, cuts, judge, read, tell_starts};
-use crate::broker_process::{NEMESIS, Node};
+use crate::broker_process::{BrokerProcess, NEMESIS};
 use crate::campaign::{Random, seed};
-use crate::connection::Wire;
-use crate::load::{Load, Shape, Topic};
+use crate::connection::FallibleConnection;
+use crate::load::{Load, LoadShape, Topic};
 use crate::loop_filesystem::Image;
 use crate::recorder::Desk;
 
@@ -29,7 +29,7 @@ const EAGER: &[&str] = &[
     "log.flush.start.offset.checkpoint.interval.ms=100",
 ];
 /// A load of large records, with which a log starts new segments several times a second.
-const LARGE: Shape = Shape {
+const LARGE: LoadShape = LoadShape {
     idempotent: 2,
     plain: 1,
     consumers: 1,
@@ -41,37 +41,37 @@ const LARGE: Shape = Shape {
 
 /// A topic of the test with its configs and load, and the guarantee that the verdict checks: which records a power failure or
 /// retention may remove.
-struct Promise {
+struct TopicGuarantee {
     topic: &'static str,
     configs: &'static [(&'static str, &'static str)],
-    shape: Shape,
+    shape: LoadShape,
     durability: Durability,
     retention: bool,
 }
 
-const PROMISES: &[Promise] = &[
-    Promise {
+const GUARANTEES: &[TopicGuarantee] = &[
+    TopicGuarantee {
         topic: "synced",
         configs: &[("segment.bytes", "1048576"), ("flush.messages", "1")],
         shape: LARGE,
         durability: Durability::Synced,
         retention: false,
     },
-    Promise {
+    TopicGuarantee {
         topic: "synced-deleted",
         configs: &[("segment.bytes", "1048576"), ("flush.messages", "1")],
-        shape: Shape { value_bytes_max: 64 << 10, ..Shape::WITH_DELETIONS },
+        shape: LoadShape { value_bytes_max: 64 << 10, ..LoadShape::WITH_DELETIONS },
         durability: Durability::Synced,
         retention: false,
     },
-    Promise {
+    TopicGuarantee {
         topic: "flushed",
         configs: &[("segment.bytes", "1048576"), ("flush.ms", "50")],
         shape: LARGE,
         durability: Durability::PageCache,
         retention: false,
     },
-    Promise {
+    TopicGuarantee {
         topic: "expiring",
         configs: &[("segment.bytes", "1048576"), ("flush.ms", "50"), ("retention.ms", "300")],
         shape: LARGE,
@@ -80,25 +80,22 @@ const PROMISES: &[Promise] = &[
     },
 ];
 
-#[test]
+#[test(long, needs_root)]
 fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retention() {
-    let mut image = match Image::mount(IMAGE_BYTES) {
-        Ok(image) => image,
-        Err(reason) => return eprintln!("skipped: {reason}"),
-    };
+    let mut image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let (seed, home) = (seed("power-flushed"), tempfile::tempdir().unwrap());
     let desk = Desk::new(home.path());
-    let mut node = Node::new(&image.mount_point().join("data"), EAGER, home.path(), &desk);
+    let mut node = BrokerProcess::new(&image.mount_point().join("data"), EAGER, home.path(), &desk);
     node.start();
-    let mut wire = Wire::to(&node.address()).unwrap();
+    let mut connection = FallibleConnection::to(&node.address()).unwrap();
     let (mut loads, mut first_client) = (Vec::new(), 1);
-    for (number, promise) in PROMISES.iter().enumerate() {
-        let topic = Topic { name: promise.topic.to_owned(), number: number as u16, partitions: 2 };
-        assert_eq!(topic.create(&mut wire, promise.configs).unwrap(), 0);
-        let ledgers = home.path().join(promise.topic);
+    for (number, guarantee) in GUARANTEES.iter().enumerate() {
+        let topic = Topic { name: guarantee.topic.to_owned(), number: number as u16, partitions: 2 };
+        assert_eq!(topic.create(&mut connection, guarantee.configs).unwrap(), 0);
+        let ledgers = home.path().join(guarantee.topic);
         std::fs::create_dir(&ledgers).unwrap();
         let desk = desk.beside(&ledgers);
-        let load = Load::start(&node, &desk, &topic, promise.shape, first_client, seed);
+        let load = Load::start(&node, &desk, &topic, guarantee.shape, first_client, seed);
         loads.push((load, topic, desk, ledgers));
         first_client += 100;
     }
@@ -114,15 +111,16 @@ fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retentio
         .collect();
     let rolled = segments(&image.mount_point().join("data/flushed-0")).len();
     assert!(rolled > 2, "only {rolled} segments: too few rolls for the power failures to hit");
-    for ((topic, desk, ledgers), promise) in loads.into_iter().zip(PROMISES) {
+    for ((topic, desk, ledgers), guarantee) in loads.into_iter().zip(GUARANTEES) {
         read(&node, &desk, 50_000, &[&topic]);
+        // Each topic is judged alone, and each verdict needs the times of the power cuts.
         let nemesis = format!("client-{NEMESIS:05}");
         std::fs::copy(home.path().join(&nemesis), ledgers.join(&nemesis)).unwrap();
-        let (_, start, _) = Wire::to(&node.address()).unwrap().list_offsets(&topic.name, 0, -2).unwrap();
+        let (_, start, _) = FallibleConnection::to(&node.address()).unwrap().list_offsets(&topic.name, 0, -2).unwrap();
         eprintln!("power-flushed: the log start offset of {}-0 is {start}", topic.name);
-        let shortens = promise.retention || promise.shape.deleters > 0;
+        let shortens = guarantee.retention || guarantee.shape.deleters > 0;
         assert_eq!(start > 0, shortens, "the log start offset of {} is {start}", topic.name);
-        judge(&format!("power-flushed-{}", topic.name), &ledgers, promise.durability, promise.retention);
+        judge(&format!("power-flushed-{}", topic.name), &ledgers, guarantee.durability, guarantee.retention);
     }
     node.assert_no_panic();
     tell_starts("power-flushed", &mut node);

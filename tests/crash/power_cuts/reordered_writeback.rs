@@ -5,14 +5,14 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::{self, JoinHandle, park_timeout};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 /// The pause between two syncs of the newest segments, in which the logs grow.
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// A thread that syncs the newest segment of each log again and again, until the value is dropped.
-pub struct WrittenEarly {
+pub struct ReorderedWriteback {
     shared: Arc<Shared>,
     thread: Option<JoinHandle<()>>,
 }
@@ -24,18 +24,18 @@ struct Shared {
     busy: Mutex<()>,
 }
 
-impl WrittenEarly {
+impl ReorderedWriteback {
     /// Starts a thread that syncs the newest segment of each log in the data directory `data`.
-    pub fn start(data: &Path) -> WrittenEarly {
+    pub fn start(data: &Path) -> ReorderedWriteback {
         let (shared, data) = (Arc::<Shared>::default(), data.to_owned());
         let of_thread = Arc::clone(&shared);
         let work = move || {
             while !of_thread.is_over.load(Ordering::SeqCst) {
                 write_newest(&data, &of_thread);
-                park_timeout(PAUSE);
+                testkit::pass_time(PAUSE, "the pace of the syncs");
             }
         };
-        WrittenEarly { shared, thread: Some(thread::spawn(work)) }
+        ReorderedWriteback { shared, thread: Some(thread::spawn(work)) }
     }
 
     /// Waits until the thread has no open files, so that the filesystem can be unmounted. The thread opens none until the guard
@@ -45,7 +45,7 @@ impl WrittenEarly {
     }
 }
 
-impl Drop for WrittenEarly {
+impl Drop for ReorderedWriteback {
     fn drop(&mut self) {
         self.shared.is_over.store(true, Ordering::SeqCst);
         let _ = self.thread.take().expect("once").join();

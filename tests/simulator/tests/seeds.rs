@@ -4,6 +4,9 @@
 
 #![expect(clippy::print_stdout, reason = "the figures show what the simulations went through")]
 
+#[macro_use]
+extern crate testkit;
+
 use std::fmt::Debug;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -12,6 +15,10 @@ use std::thread;
 use ottla_simulator::{Bug, Operation, ProtocolRule, SimulationReport, Violation, operate, simulate, with, without};
 
 type Outcome = Result<SimulationReport, Violation>;
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}
 
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
@@ -33,7 +40,7 @@ fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Syn
         match simulation(seed) {
             Ok(report) => total.lock().expect("no thread has failed").add(&report),
             Err(violation) => panic!(
-                "seed {seed}: {violation}\nrepeat it with\n  OTTLA_SEED={seed} cargo test --release -p ottla-simulator {test}"
+                "seed {seed}: {violation}\nrepeat it with\n  OTTLA_SEED={seed} OTTLA_SUITE=all cargo test --release -p ottla-simulator {test}"
             ),
         }
     };
@@ -45,16 +52,26 @@ fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Syn
 }
 
 #[test]
+fn one_cluster_survives_random_faults() {
+    simulate(1).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
+#[test]
+fn one_cluster_grows_from_a_single_node() {
+    operate(1, Some(Operation::GrowOverRacks)).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
+#[test(long, needs_optimized)]
 fn clusters_keep_their_promises_whatever_happens() {
     campaign("promises", 2_000, simulate);
 }
 
-#[test]
+#[test(long, needs_optimized)]
 fn clusters_follow_what_operators_do() {
     campaign("operators", 500, |seed| operate(seed, None));
 }
 
-#[test]
+#[test(long, needs_optimized)]
 fn equal_seeds_give_equal_clusters() {
     for seed in 1..5 {
         assert_eq!(simulate(seed), simulate(seed));
@@ -80,7 +97,7 @@ fn first_seed(rule: ProtocolRule) -> u64 {
     }
 }
 
-#[test]
+#[test(long, needs_optimized)]
 fn every_rule_is_needed() {
     for_each(&ProtocolRule::ALL, |&rule| {
         let simulation = |seed| match rule {
@@ -116,7 +133,7 @@ const BUGS: &[(Bug, Operation)] = &[
     (Bug::RestartedBrokersJoin, Operation::DelayAlterations),
 ];
 
-#[test]
+#[test(long, needs_optimized)]
 fn every_planted_bug_is_found() {
     for_each(BUGS, |&(bug, operation)| {
         let simulation = |seed| operate(seed, Some(operation));

@@ -2,35 +2,35 @@
 //! compared with Kafka's.
 
 use super::*;
-use crate::compared_broker::Subject;
+use crate::compared_broker::ComparedBroker;
 
 const G: &str = "classic";
 const RANGE: Option<(&str, &str)> = Some(("consumer", "range"));
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     let parts = [refused(), assigned(), stable(), offsets(), rebalancing(), empty(), statics()];
     parts.into_iter().flatten().collect()
 }
 
 /// Returns the identity of the first member that joined the classic group [`G`], with the number `generation`, for use in
 /// requests.
-fn a(subject: &Subject, generation: i32) -> Who {
+fn a(subject: &ComparedBroker, generation: i32) -> GroupMember {
     who(G, &subject.member(G, 0), generation)
 }
 
-fn b(subject: &Subject, generation: i32) -> Who {
+fn b(subject: &ComparedBroker, generation: i32) -> GroupMember {
     who(G, &subject.member(G, 1), generation)
 }
 
-fn nobody(group: &'static str) -> Who {
+fn nobody(group: &'static str) -> GroupMember {
     who(group, &text(""), -1)
 }
 
-fn stranger(group: &'static str, generation: i32) -> Who {
+fn stranger(group: &'static str, generation: i32) -> GroupMember {
     who(group, &text("who"), generation)
 }
 
-fn refused() -> Vec<Case> {
+fn refused() -> Vec<RequestCase> {
     let short = || match nobody(G).join("consumer", &["range"]) {
         RequestKind::JoinGroup(request) => RequestKind::JoinGroup(request.with_session_timeout_ms(1)),
         other => other,
@@ -48,7 +48,7 @@ fn refused() -> Vec<Case> {
     ]
 }
 
-fn assigned() -> Vec<Case> {
+fn assigned() -> Vec<RequestCase> {
     vec![
         case("join", 9..=9, |_, _| nobody(G).join("consumer", &["range", "sticky"])),
         case("join with the id", 9..=9, |_, s| a(s, -1).join("consumer", &["range", "sticky"])),
@@ -64,7 +64,7 @@ fn assigned() -> Vec<Case> {
     ]
 }
 
-fn stable() -> Vec<Case> {
+fn stable() -> Vec<RequestCase> {
     vec![
         case("heartbeat", 0..=4, |_, s| a(s, 1).heartbeat()),
         case("heartbeat in another generation", 0..=4, |_, s| a(s, 9).heartbeat()),
@@ -81,7 +81,7 @@ fn stable() -> Vec<Case> {
     ]
 }
 
-fn offsets() -> Vec<Case> {
+fn offsets() -> Vec<RequestCase> {
     let long = "x".repeat(4097);
     vec![
         case("commit in another generation", 2..=9, |_, s| a(s, 9).commit(TOPIC, &[(0, 5)])),
@@ -112,7 +112,7 @@ fn offsets() -> Vec<Case> {
     ]
 }
 
-fn rebalancing() -> Vec<Case> {
+fn rebalancing() -> Vec<RequestCase> {
     vec![
         case("another joins", 9..=9, |_, _| nobody(G).join("consumer", &["range"])),
         case("heartbeat while another was only given an id", 4..=4, |_, s| a(s, 1).heartbeat()),
@@ -145,7 +145,7 @@ fn leave_alone(of: &str) -> RequestKind {
     RequestKind::LeaveGroup(LeaveGroupRequest::default().with_group_id(group(of)).with_member_id(text("who")))
 }
 
-fn empty() -> Vec<Case> {
+fn empty() -> Vec<RequestCase> {
     vec![
         case("describe without members", 0..=6, |v, _| describe(v, &[G])),
         case("heartbeat without members", 4..=4, |_, s| b(s, 4).heartbeat()),
@@ -157,9 +157,9 @@ fn empty() -> Vec<Case> {
     ]
 }
 
-fn statics() -> Vec<Case> {
+fn statics() -> Vec<RequestCase> {
     const S: &str = "static";
-    let old = |s: &Subject| who(S, &s.member(S, 0), 1);
+    let old = |s: &ComparedBroker| who(S, &s.member(S, 0), 1);
     vec![
         case("join as a static member", 9..=9, |_, _| nobody(S).named("i").join("consumer", &["range"])),
         case("sync of a static member", 5..=5, move |_, s| old(s).named("i").sync(RANGE, Some(s.member(S, 0)))),

@@ -7,7 +7,7 @@ use super::*;
 
 const K: &str = "consumer";
 
-pub fn cases() -> Vec<Case> {
+pub fn cases() -> Vec<RequestCase> {
     [refused(), member(), classic_requests(), leaving()].into_iter().flatten().collect()
 }
 
@@ -30,11 +30,11 @@ fn joining(heartbeat: Heartbeat) -> Heartbeat {
         .with_topic_partitions(Some(Vec::new()))
 }
 
-fn heartbeat_case(name: &str, heartbeat: Heartbeat) -> Case {
+fn heartbeat_case(name: &str, heartbeat: Heartbeat) -> RequestCase {
     case(name, 1..=1, move |_, _| RequestKind::ConsumerGroupHeartbeat(heartbeat.clone()))
 }
 
-fn refused() -> Vec<Case> {
+fn refused() -> Vec<RequestCase> {
     vec![
         heartbeat_case("go on in a group that is missing", heartbeat_from("m1", 3)),
         heartbeat_case("leave a group that is missing", heartbeat_from("m1", -1)),
@@ -62,7 +62,7 @@ fn refused() -> Vec<Case> {
     ]
 }
 
-fn member() -> Vec<Case> {
+fn member() -> Vec<RequestCase> {
     vec![
         heartbeat_case("join", joining(named("m1", 0))),
         heartbeat_case("go on", named("m1", 2)),
@@ -82,7 +82,7 @@ fn describe_consumer(groups: &[&str]) -> RequestKind {
     RequestKind::ConsumerGroupDescribe(request)
 }
 
-fn classic_requests() -> Vec<Case> {
+fn classic_requests() -> Vec<RequestCase> {
     let m1 = |epoch| who(K, &text("m1"), epoch);
     let nobody = || who(K, &text(""), -1);
     vec![
@@ -108,7 +108,7 @@ fn classic_requests() -> Vec<Case> {
     ]
 }
 
-fn leaving() -> Vec<Case> {
+fn leaving() -> Vec<RequestCase> {
     vec![
         heartbeat_case("leave for a while", named("m1", -2)),
         case("describe who is away", 0..=1, |_, _| describe_consumer(&[K])),
