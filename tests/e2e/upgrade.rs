@@ -3,7 +3,7 @@
 //! `tests/golden/format1` has directories of data format 1. A test that needs another revision's binary builds it:
 //!
 //! ```text
-//! OTTLA_UPGRADE_FROM=e678e12 cargo test --release -p ottla --test e2e upgrade -- --nocapture
+//! OTTLA_UPGRADE_FROM=0.1.0 cargo test -p ottla --test e2e upgrade:: -- --include-ignored --nocapture
 //! ```
 //!
 //! Without the variable, the present binary takes the part of the earlier one.

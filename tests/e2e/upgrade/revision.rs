@@ -7,13 +7,20 @@ use std::process::Command;
 use crate::harness::ottla_binary;
 use crate::tools::output_of;
 
-/// Returns the path of the `ottla` binary of the revision that `OTTLA_UPGRADE_FROM` names, or of the present one if the variable
-/// is not set. Builds the binary if it does not exist yet, which takes minutes.
+/// The earlier releases, one in each line: the version and its commit.
+const RELEASES: &str = include_str!("../../golden/releases.txt");
+
+/// Returns the path of the `ottla` binary of the version or Git revision that `OTTLA_UPGRADE_FROM` names, or of the
+/// present one if the variable is not set. Builds the binary if it does not exist yet, which takes minutes.
 pub fn program() -> PathBuf {
     match std::env::var("OTTLA_UPGRADE_FROM") {
-        Ok(revision) => built(&revision),
+        Ok(name) => built(commit_of_release(&name).unwrap_or(&name)),
         Err(_) => PathBuf::from(ottla_binary()),
     }
+}
+
+fn commit_of_release(version: &str) -> Option<&'static str> {
+    RELEASES.lines().find_map(|line| line.strip_prefix(version)?.strip_prefix(' '))
 }
 
 fn built(revision: &str) -> PathBuf {
