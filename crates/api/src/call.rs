@@ -76,7 +76,7 @@ pub struct Call<'c> {
     /// `true` if quotas don't limit the request, because nodes send it to each other.
     pub is_exempt: Cell<bool>,
     /// The rights of the client, which [`Call::rights`] returns.
-    pub rights: CallAuthorization,
+    pub authorization: CallAuthorization,
 }
 
 /// The rights of the client that has sent a request; empty until a handler asks for them. The audit log gets all refusals together when the
@@ -86,7 +86,7 @@ pub struct CallAuthorization(OnceCell<ClientAuthorization>);
 
 impl Drop for CallAuthorization {
     fn drop(&mut self) {
-        self.0.get().into_iter().for_each(ClientAuthorization::write_refusals);
+        self.0.get().into_iter().for_each(ClientAuthorization::write_denials);
     }
 }
 
@@ -190,12 +190,12 @@ impl Call<'_> {
 
     /// Returns the rights of the client that has sent the request.
     pub fn authorization(&self) -> ClientAuthorization {
-        let rights = self.rights.0.get_or_init(|| {
+        let authorization = self.authorization.0.get_or_init(|| {
             let Connection { principal, peer, .. } = self.connection;
             let (authorizer, audit) = (self.view.authorizer(), self.node.security.audit.as_ref());
             ClientAuthorization::new(authorizer, audit, &principal.borrow(), peer.ip(), ApiKey(self.header.api_key))
         });
-        rights.clone()
+        authorization.clone()
     }
 
     /// Returns a responder, which can write the response after the handler has returned.
@@ -213,7 +213,7 @@ impl Call<'_> {
 
     /// Exempts the request from quotas if its client may act as a node. For a request that says that a node has sent it for itself.
     ///
-    /// Without access rules all clients may act as nodes. But a user whom a quota names is a client, except for this node's own user.
+    /// Without ACLs all clients may act as nodes. But a user whom a quota names is a client, except for this node's own user.
     pub fn exempt_node(&self) {
         let Some(limits) = self.limits() else { return };
         let is_client = limits.is_user_named && self.connection.is_other_user(self.node);

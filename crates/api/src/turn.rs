@@ -188,7 +188,7 @@ impl<'f> TurnState<'_, 'f> {
             requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
             let has_right_headers = self.connection.software.borrow().has_right_headers;
             let (view, now, Connection { listener, principal, peer, .. }) = (self.view, self.now, self.connection);
-            let rights = ClientAuthorization::new(
+            let authorization = ClientAuthorization::new(
                 view.authorizer(),
                 self.node.security.audit.as_ref(),
                 &principal.borrow(),
@@ -198,8 +198,15 @@ impl<'f> TurnState<'_, 'f> {
             let limits = self.connection.limits(self.node, view, header.client_id);
             limits.iter().for_each(|limits| limits.produced(SIZE_FIELD_LEN + frame.len()));
             self.charge(limits.clone());
-            let context =
-                BatchContext { node: self.node, view, listener: *listener, now, has_right_headers, rights, limits };
+            let context = BatchContext {
+                node: self.node,
+                view,
+                listener: *listener,
+                now,
+                has_right_headers,
+                authorization,
+                limits,
+            };
             let added = self.produce.add(&context, &header, body);
             return added.map(|()| DecodedRequest::Gathered).map_err(|error| invalid_body(&header, &error));
         }
@@ -230,7 +237,7 @@ impl<'f> TurnState<'_, 'f> {
             is_forwarded: false,
             // Until the login has ended, nobody knows whose quotas apply.
             is_exempt: Cell::new(is_login(ApiKey(header.api_key)) || !self.connection.login.borrow().is_trusted()),
-            rights: CallAuthorization::default(),
+            authorization: CallAuthorization::default(),
         };
         if api.is_some_and(Api::is_sent_by_nodes) {
             call.exempt_node();

@@ -43,7 +43,7 @@ pub struct RunningNode {
     /// The encryption of each listener, in the order of `addresses`; `None` for an unencrypted one.
     pub(crate) protected: Vec<Option<Arc<EncryptedListener>>>,
     pub(crate) renewal: Option<RenewalThread>,
-    pub(crate) signers: Option<JwksThread>,
+    pub(crate) jwks: Option<JwksThread>,
     pub(crate) audit: AuditThreads,
     /// The newest cluster metadata.
     pub(crate) images: watch::Receiver<Arc<Image>>,
@@ -114,7 +114,7 @@ impl RunningNode {
         self.coordinators.transactions.stop();
         self.server.shutdown();
         self.renewal.into_iter().for_each(RenewalThread::stop);
-        self.signers.into_iter().for_each(JwksThread::stop);
+        self.jwks.into_iter().for_each(JwksThread::stop);
         self.audit.stop();
         self.node.partitions.replica_fetchers.stop();
         self.tasks.stop();

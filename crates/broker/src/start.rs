@@ -159,7 +159,7 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
         login: options.login.as_ref(),
     })?;
     config.node_id = beginning.node;
-    let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, living } =
+    let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
         prepare(
             BoundNode { disk, config, beginning: &beginning, directories, addresses: &addresses },
             &observed,
@@ -171,10 +171,10 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let server = net::Server::start(net_config(&node.config), listeners, requests).map_err(StartError::Threads)?;
     let renewal = RenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
         .map_err(StartError::Threads)?;
-    let signers = JwksThread::start(node.security.authentication.signers()).map_err(StartError::Threads)?;
+    let jwks = JwksThread::start(node.security.authentication.jwks()).map_err(StartError::Threads)?;
     // Clients that connect now wait until the logs are open. Other nodes are served at once, because this node may need them.
-    let (incarnation, images) = (living.registration.incarnation, living.images.clone());
-    begin_life(&node, follower, living, beginning.names_others).map_err(StartError::Threads)?;
+    let (incarnation, images) = (lifecycle.registration.incarnation, lifecycle.images.clone());
+    begin_lifecycle(&node, follower, lifecycle, beginning.names_others).map_err(StartError::Threads)?;
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
     insecure::warn(&node.config, &ListenerProtection::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
@@ -192,7 +192,7 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
         addresses,
         protected,
         renewal,
-        signers,
+        jwks,
         audit,
         images,
         data_dirs,
@@ -280,25 +280,25 @@ pub fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartError> {
     })
 }
 
-/// Begins the life of the node's broker in its cluster. A node that decides alone has registered its broker already, and one that is
+/// Begins the lifecycle of the node's broker in its cluster. A node that decides alone has registered its broker already, and one that is
 /// only a controller has none.
-fn begin_life(
+fn begin_lifecycle(
     node: &Node,
     follower: Option<MetadataFetcher>,
-    living: BrokerLifecycle,
+    lifecycle: BrokerLifecycle,
     names_others: bool,
 ) -> io::Result<()> {
     if let Some(follower) = follower {
         node.cluster.peers.start()?;
-        node.cluster.peers.follow(follower, living);
+        node.cluster.peers.follow(follower, lifecycle);
         return Ok(());
     }
     if !node.config.cluster.roles.broker {
         node.cluster.peers.start()?;
-        node.cluster.peers.retire_broker(living.images);
+        node.cluster.peers.retire_broker(lifecycle.images);
         return Ok(());
     }
-    node.cluster.peers.set_living(living);
+    node.cluster.peers.set_lifecycle(lifecycle);
     // Nodes that the settings name may know that this one is an old backup.
     if node.cluster.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.cluster.peers.start() }
 }
@@ -329,7 +329,7 @@ fn wait_until_in_service(
             biased;
             error = ended => Err(StartError::Cluster(error)),
             durability = in_service => durability,
-            end = node.cluster.peers.life_ended() => Err(StartError::NotTaken(refusal(end))),
+            end = node.cluster.peers.lifecycle_ended() => Err(StartError::NotTaken(refusal(end))),
         }
     })
 }
@@ -427,11 +427,11 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
         tasks,
         encryption,
         follower: started.source.follower,
-        living: started.living,
+        lifecycle: started.lifecycle,
     })
 }
 
-/// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the access rules in the `stored` metadata.
+/// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the ACLs in the `stored` metadata.
 fn first_view(config: &Config, stored: &Image) -> View {
     let delegation = TokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
@@ -511,7 +511,7 @@ struct PreparedNode {
     /// The follower of the metadata log; `None` if this node has a controller.
     follower: Option<MetadataFetcher>,
     /// The things with which the broker keeps itself registered once there are other nodes.
-    living: BrokerLifecycle,
+    lifecycle: BrokerLifecycle,
 }
 
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.

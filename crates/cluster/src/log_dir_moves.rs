@@ -1,6 +1,6 @@
 //! Moves of partitions between log directories (AlterReplicaLogDirs, KIP-113).
 //!
-//! One partition at a time is copied while clients go on using it. When little is left to copy, the control thread replaces the
+//! One partition at a time is copied while clients go on using it. When little is left to copy, the thread `hosting` replaces the
 //! log by the copy. Requests that arrive in between fail with NOT_LEADER_OR_FOLLOWER, and clients retry them. A stop or a crash
 //! ends a move for good: the partition stays in its old directory until a client requests the move again.
 
@@ -18,7 +18,7 @@ use wire::ErrorCode;
 
 use crate::control::Control;
 
-/// The number of bytes that may be left to copy when the background copy of a partition's log ends. The control thread copies the
+/// The number of bytes that may be left to copy when the background copy of a partition's log ends. The thread `hosting` copies the
 /// rest, while appends to the partition wait.
 const LAST_PART_BYTES: u64 = 1 << 20;
 
@@ -109,7 +109,7 @@ impl LogDirMoves {
         }
     }
 
-    /// Copies the log of a partition to another log directory, then waits until the control thread has replaced the log by the
+    /// Copies the log of a partition to another log directory, then waits until the thread `hosting` has replaced the log by the
     /// copy.
     fn copy(&self, partition_move: &Arc<LogDirMove>) -> io::Result<()> {
         while partition_move.is_wanted() {
@@ -135,7 +135,7 @@ impl LogDirMoves {
                 copied => break copied,
             }
         };
-        // Leaves the control thread little to sync.
+        // Leaves the thread `hosting` little to sync.
         let copied = copied.and_then(|_| partition.sync().map_err(io::Error::other));
         match copied {
             _ if partition.truncations() != truncations => {

@@ -76,12 +76,12 @@ struct Shared {
     /// The part of this node in the quorum, with its present addresses.
     own: OnceLock<Voter>,
     introducer: OnceLock<Arc<RosterExchange>>,
-    strangers: ForeignCalls,
+    foreign_calls: ForeignCalls,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
     /// The things with which the broker keeps itself registered, until the thread `peers` takes them.
-    living: Mutex<Option<BrokerLifecycle>>,
-    /// The end of the broker's life; `None` while it lives.
+    lifecycle: Mutex<Option<BrokerLifecycle>>,
+    /// The end of the broker's lifecycle; `None` while it lives.
     end: watch::Sender<Option<LifecycleEnd>>,
     /// The reason why this node can't serve in its cluster any longer; `None` while it can.
     cluster_error: watch::Sender<Option<ClusterError>>,
@@ -163,9 +163,9 @@ impl Peers {
             control: Arc::default(),
             own: OnceLock::new(),
             introducer: OnceLock::new(),
-            strangers: ForeignCalls::default(),
+            foreign_calls: ForeignCalls::default(),
             controller: OnceLock::new(),
-            living: Mutex::default(),
+            lifecycle: Mutex::default(),
             end: watch::Sender::new(None),
             cluster_error: watch::Sender::new(None),
             controllers_apis: watch::Sender::new(Vec::new()),
@@ -219,8 +219,8 @@ impl Peers {
     }
 
     /// Returns the calls of nodes that belong to another cluster.
-    pub fn strangers(&self) -> &ForeignCalls {
-        &self.0.strangers
+    pub fn foreign_calls(&self) -> &ForeignCalls {
+        &self.0.foreign_calls
     }
 
     /// Sets the registration of this node's controller. Must be called before [`Peers::start`].
@@ -230,12 +230,12 @@ impl Peers {
 
     /// Sets the things with which the broker keeps itself registered, from [`Peers::start`] on. The thread `peers` may run already,
     /// because a controller that starts again answers the others at once.
-    pub fn set_living(&self, living: BrokerLifecycle) {
-        // Locked so that a start at the same time either finds the life or has ended.
+    pub fn set_lifecycle(&self, lifecycle: BrokerLifecycle) {
+        // Locked so that a start at the same time either finds the lifecycle or has ended.
         let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
         match self.0.running.get() {
-            Some(_) => self.keep_registered(living),
-            None => *self.0.living.lock().unwrap_or_else(PoisonError::into_inner) = Some(living),
+            Some(_) => self.keep_registered(lifecycle),
+            None => *self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner) = Some(lifecycle),
         }
     }
 
@@ -263,8 +263,8 @@ impl Peers {
         &self.0.lease
     }
 
-    /// Waits until the life of this node's broker has ended: the node stops, or the controllers don't accept the broker.
-    pub async fn life_ended(&self) -> LifecycleEnd {
+    /// Waits until the lifecycle of this node's broker has ended: the node stops, or the controllers don't accept the broker.
+    pub async fn lifecycle_ended(&self) -> LifecycleEnd {
         let mut end = self.0.end.subscribe();
         let ended = end.wait_for(Option::is_some).await.expect("the sender lives as long as this handle");
         ended.expect("the wait ended with an end")

@@ -1,4 +1,4 @@
-//! [`AuditLog`]: a line of JSON for each login, each operation that access rules deny, and each change of the cluster.
+//! [`AuditLog`]: a line of JSON for each login, each operation that ACLs deny, and each change of the cluster.
 //!
 //! ```text
 //!                    .--> a queue of limited length --> thread `audit` --> FILE, and before it FILE.1

@@ -4,7 +4,7 @@
 //! sasl.* settings, --as --> settings --> listener (SaslListener) <-- handlers: SaslHandshake, SaslAuthenticate
 //!                                 |             |  |
 //!                                 |             |  accounts: the users of SCRAM, from the cluster metadata
-//!                                 |             signers: the keys of an identity provider, from a file or a URL
+//!                                 |             jwks: the keys of an identity provider, from a file or a URL
 //!                                 |                '- outage: when old keys run out
 //!                                 '--> the login of this node, with which it connects to others
 //! ```

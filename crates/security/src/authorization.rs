@@ -22,11 +22,11 @@ const TOPIC_CONFIGS: i8 = 2;
 /// The type of groups in requests for configs.
 const GROUP_CONFIGS: i8 = 32;
 
-/// The rights of the client that has sent a request. A clone outlives the request, and decides by the same access rules.
+/// The rights of the client that has sent a request. A clone outlives the request, and decides by the same ACLs.
 #[derive(Clone, Debug, Default)]
 pub struct ClientAuthorization(Option<CheckedClient>);
 
-/// A client for which access rules decide, or whose changes are written down. Without an audit log it needs no memory of its own.
+/// A client for which ACLs decide, or whose changes are written down. Without an audit log it needs no memory of its own.
 #[derive(Clone, Debug)]
 struct CheckedClient {
     /// The authorizer; `None` if all clients may do everything.
@@ -110,7 +110,7 @@ impl ClientAuthorization {
         self.check(operation, resource).map_err(|code| KafkaError::new(code, code.message()))
     }
 
-    /// Writes to the audit log that the client has used `operation` on `resource`, or could not. Call this where no access rule decides.
+    /// Writes to the audit log that the client has used `operation` on `resource`, or could not. Call this where no ACL decides.
     pub fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: &str) {
         if let Some(audit) = self.audit() {
             audit.note(operation, resource, is_allowed, reason.to_owned());
@@ -126,8 +126,8 @@ impl ClientAuthorization {
 
     /// Writes the refusals so far to the audit log, with one line for each operation. Without a call, that happens when the last clone of the
     /// rights is dropped.
-    pub fn write_refusals(&self) {
-        self.audit().into_iter().for_each(AuditedRequest::write_refusals);
+    pub fn write_denials(&self) {
+        self.audit().into_iter().for_each(AuditedRequest::write_denials);
     }
 
     fn audit(&self) -> Option<&AuditedRequest> {
@@ -218,7 +218,7 @@ impl AuditedRequest {
         self.write(&DecidedOperation::new(operation, resource, is_allowed, reason));
     }
 
-    fn write_refusals(&self) {
+    fn write_denials(&self) {
         self.refusals.take().iter().for_each(|refused| self.write(refused));
     }
 
@@ -229,7 +229,7 @@ impl AuditedRequest {
 
 impl Drop for AuditedRequest {
     fn drop(&mut self) {
-        self.write_refusals();
+        self.write_denials();
     }
 }
 

@@ -25,14 +25,14 @@ impl RecompressionBudget {
         RecompressionBudget { bytes, bytes_max, turns: Arc::new(Semaphore::new(TURNS_MAX)) }
     }
 
-    /// Reserves `bytes` for the produced batches of one turn (one read from a connection); `None` when other turns hold too much.
+    /// Reserves `bytes` for the produced batches of one turn; `None` when other turns hold too much.
     /// A turn with more bytes than the whole budget gets all of it.
     pub fn try_reserve(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(self.bytes_max);
         Arc::clone(&self.bytes).try_acquire_many_owned(bytes).ok()
     }
 
-    /// Waits until the pool's queue has room for the produced batches of one more turn (one read from a connection). The room is
+    /// Waits until the pool's queue has room for the produced batches of one more turn. The room is
     /// free again when the result is dropped.
     pub async fn pool_turn(&self) -> OwnedSemaphorePermit {
         Arc::clone(&self.turns).acquire_owned().await.expect("the semaphore is never closed")

@@ -88,8 +88,8 @@ pub fn client<'c>(call: &'c Call<'_>, may_describe: &'c dyn Fn(&str) -> bool) ->
 }
 
 /// Returns the function that returns whether a client with these rights may know a topic.
-pub fn may_describe(rights: &ClientAuthorization) -> impl Fn(&str) -> bool {
-    |topic| rights.may(Operation::Describe, Resource::topic(topic))
+pub fn may_describe(authorization: &ClientAuthorization) -> impl Fn(&str) -> bool {
+    |topic| authorization.may(Operation::Describe, Resource::topic(topic))
 }
 
 /// Returns a random id for a new member if `member_id` is empty, otherwise zero: random bytes cost a system call.

@@ -15,7 +15,7 @@ use crate::start::Options;
 
 const SUBJECT: &str = "login";
 
-/// Reports for each listener how clients log in, and warns of doors that are open to others.
+/// Reports for each listener how clients log in, and warns of insecure listeners.
 pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut Vec<Finding>) {
     let (rng, login) = (Rng::os(), options.login.as_ref());
     let sources = AuthenticationSources { disk, config, login, rng: &rng, image: Arc::default() };
@@ -35,7 +35,7 @@ pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut V
             false if guard.knows_users => "clients need a certificate".to_owned(),
             false => "no login, so every client that can connect is served".to_owned(),
         };
-        findings.push(match guard.open_door() {
+        findings.push(match guard.warning() {
             Some(SecurityWarning { danger, advice }) => Finding::warn(SUBJECT, format!("{what}: {danger}"), advice),
             None => Finding::ok(SUBJECT, format!("{what}: {text}")),
         });

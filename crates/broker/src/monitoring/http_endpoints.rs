@@ -193,7 +193,7 @@ impl MonitoredNode {
             reasons.push(format!("starting: {} of {} logs are open", recovery.logs_done, recovery.logs));
         }
         let now = self.metrics.clock.monotonic();
-        reasons.extend(self.serving.get().and_then(|serving| serving.peers.strangers().advice(now)));
+        reasons.extend(self.serving.get().and_then(|serving| serving.peers.foreign_calls().advice(now)));
         if self.serving.get().is_some_and(ServingParts::has_only_offline_replicas) {
             reasons.push("all replicas of this node are offline: see the broker's log for the reason".to_owned());
         }

@@ -16,10 +16,10 @@ use super::leader::{LeaderAnswer, VERSION};
 #[derive(Default)]
 pub struct Leaders(BTreeMap<BrokerId, Leader>);
 
-/// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a lane of their own.
+/// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a fetch loop of their own.
 struct Leader {
     main: FetchLoop,
-    newcomers: FetchLoop,
+    added: FetchLoop,
     inbox: Vec<FollowedPartition>,
 }
 
@@ -43,7 +43,7 @@ impl Default for Leader {
     fn default() -> Leader {
         Leader {
             main: FetchLoop::new(FollowerSession::NEW),
-            newcomers: FetchLoop::new(FollowerSession::NONE),
+            added: FetchLoop::new(FollowerSession::NONE),
             inbox: Vec::new(),
         }
     }
@@ -95,25 +95,25 @@ impl Leaders {
         let now = copier.clock().monotonic();
         let mut fetches = Vec::new();
         for (id, leader) in &mut self.0 {
-            for lane in [&mut leader.main, &mut leader.newcomers] {
-                if lane.call.is_some_and(|(_, sent_at)| now >= sent_at + PATIENCE) {
-                    lane.fail(now);
+            for fetch_loop in [&mut leader.main, &mut leader.added] {
+                if fetch_loop.call.is_some_and(|(_, sent_at)| now >= sent_at + PATIENCE) {
+                    fetch_loop.fail(now);
                 }
             }
-            let lane = match leader.main.call {
-                Some(_) => &mut leader.newcomers,
+            let fetch_loop = match leader.main.call {
+                Some(_) => &mut leader.added,
                 None => {
-                    // A fetch of newcomers that is under way is given up.
-                    leader.newcomers.call = None;
-                    leader.main.work.add(leader.newcomers.work.take());
+                    // A fetch of added partitions that is under way is given up.
+                    leader.added.call = None;
+                    leader.main.work.add(leader.added.work.take());
                     &mut leader.main
                 }
             };
-            if lane.call.is_none() {
-                lane.work.add(leader.inbox.drain(..));
+            if fetch_loop.call.is_none() {
+                fetch_loop.work.add(leader.inbox.drain(..));
             }
             let number = new_number();
-            let request = lane.next(copier, (copier.this, broker_epoch), number);
+            let request = fetch_loop.next(copier, (copier.this, broker_epoch), number);
             fetches.extend(request.map(|request| (*id, number, request)));
         }
         fetches
@@ -122,20 +122,20 @@ impl Leaders {
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
     pub(super) fn fetched(&mut self, copier: &FollowerAppender, number: u64, answer: &LeaderAnswer) {
         let now = copier.clock().monotonic();
-        let mut lanes = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.newcomers]);
-        let is_awaited = |lane: &&mut FetchLoop| lane.call.is_some_and(|(awaited, _)| awaited == number);
-        let Some(lane) = lanes.find(is_awaited) else { return };
-        lane.call = None;
+        let mut loops = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.added]);
+        let is_awaited = |fetch_loop: &&mut FetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);
+        let Some(fetch_loop) = loops.find(is_awaited) else { return };
+        fetch_loop.call = None;
         let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);
         let response: FetchResponse<'_> =
             body.and_then(|(_, body)| decode_body(body, VERSION)).expect("simulated leaders send valid responses");
-        let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut lane.work, &response, copier) else {
-            return lane.fail(now);
+        let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut fetch_loop.work, &response, copier) else {
+            return fetch_loop.fail(now);
         };
         for followed in out_of_range {
             let Some((start, end)) = answer.ranges.get(&followed.key) else { continue };
             let outcome = copier.realign(&followed, *start, *end);
-            lane.work.note(followed.key, outcome, copier, now);
+            fetch_loop.work.note(followed.key, outcome, copier, now);
         }
     }
 }

@@ -55,14 +55,14 @@ impl Origin {
     }
 
     /// Returns the ports of the cluster if an earlier process has found the node outdated.
-    pub(super) fn way_back(&self, own: &Roster) -> io::Result<Option<Vec<u16>>> {
+    pub(super) fn outdated_marker_ports(&self, own: &Roster) -> io::Result<Option<Vec<u16>>> {
         Ok(outdated_marker::read(&self.disk, &self.dir, own.own.directory)?.map(|addresses| ports(&addresses)))
     }
 
     /// Returns the place of the node with the roster `own`, which has asked for the time `waited`.
     pub(super) fn find_place(&self, own: &Roster, answers: &[(u16, Roster)], waited: Duration) -> io::Result<Place> {
         let answers: Vec<_> = answers.iter().map(|(port, theirs)| (address(*port), theirs.clone())).collect();
-        let was_outdated = self.way_back(own)?.is_some();
+        let was_outdated = self.outdated_marker_ports(own)?.is_some();
         let step = decide(own, &answers, was_outdated);
         if !was_outdated && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
             let cluster: Vec<Address> = answers.iter().map(|(address, _)| address.clone()).collect();

@@ -37,7 +37,7 @@ pub struct StartingNode {
     /// The members of the quorum that the node has stored; `None` if it has none.
     roster: Option<Roster>,
     /// The ports of the cluster if an earlier process has found the node outdated.
-    way_back: Option<Vec<u16>>,
+    outdated_marker_ports: Option<Vec<u16>>,
     /// The `directory.id` in the data directory; `None` if the directory is empty.
     stored_id: Option<Uuid>,
     /// `true` if the node has founded a cluster, but was interrupted before it marked its directory.
@@ -103,7 +103,7 @@ impl StartingNode {
         let endpoints = vec![own_endpoint(&config, address)];
         let roster =
             stored_id.and_then(|id| Roster::stored(&disk, &dir.join(meta_properties::METADATA), endpoints, id));
-        let way_back = roster.as_ref().and_then(|own| origin.way_back(own).ok()?);
+        let outdated_marker_ports = roster.as_ref().and_then(|own| origin.outdated_marker_ports(own).ok()?);
         Ok(StartingNode {
             disk,
             rng,
@@ -113,7 +113,7 @@ impl StartingNode {
             starting,
             origin,
             roster,
-            way_back,
+            outdated_marker_ports,
             stored_id,
             has_founded,
         })
@@ -126,14 +126,15 @@ impl StartingNode {
 
     /// Returns whether the node waits only a moment for answers, because it decides nothing without other voters anyway.
     pub fn is_in_a_hurry(&self) -> bool {
-        let is_ordinary = |own: &Roster| !own.votes_alone() && own.former_self().is_none() && self.way_back.is_none();
+        let is_ordinary =
+            |own: &Roster| !own.votes_alone() && own.former_self().is_none() && self.outdated_marker_ports.is_none();
         self.roster.as_ref().is_some_and(is_ordinary)
     }
 
     /// Returns the ports of the nodes that the settings and the files of this node name.
     pub fn worth_asking(&self) -> Vec<u16> {
         let stored = self.roster.iter().flat_map(|own| self.told_by(own));
-        self.origin.named.iter().chain(self.way_back.iter().flatten()).copied().chain(stored).collect()
+        self.origin.named.iter().chain(self.outdated_marker_ports.iter().flatten()).copied().chain(stored).collect()
     }
 
     /// Returns the ports of the nodes that this one has to ask, by the roster `known`.
@@ -156,7 +157,7 @@ impl StartingNode {
         let Some(own) = &self.roster else { return Ok(Place::Same) };
         self.starting.node_id = Some(own.own.node);
         let place = self.origin.find_place(own, answers, waited)?;
-        self.way_back = self.origin.way_back(own)?;
+        self.outdated_marker_ports = self.origin.outdated_marker_ports(own)?;
         Ok(place)
     }
 

@@ -68,7 +68,7 @@ pub struct StartedThreads {
     /// The channel to the thread for periodic tasks of each log directory. [`crate::log_threads`] starts those threads.
     pub signals: Vec<(SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
     /// The things with which the broker keeps itself registered once there are other nodes.
-    pub living: BrokerLifecycle,
+    pub lifecycle: BrokerLifecycle,
     /// The handle to the connections between nodes, of which none is open yet.
     pub peers: Peers,
     /// The state of the metadata quorum.
@@ -136,7 +136,7 @@ pub fn start_threads(
     };
     let (clock, is_open) = (metrics.clock.clone(), logs_open.subscribe());
     let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
-    let living =
+    let lifecycle =
         BrokerLifecycle { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
     let parts = SourceParts {
         peers: &peers,
@@ -152,7 +152,7 @@ pub fn start_threads(
     let source = start_source(joined, parts, registration, &inbox)?;
     peers.set_control(source.control.clone());
     let hosting = HostingThread::start(following, inbox).map_err(StartError::Threads)?;
-    Ok(StartedThreads { source, hosting, coordinators, log_dirs, signals, living, peers, quorum, logs_open })
+    Ok(StartedThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
 }
 
 /// The parts of a node that the source of the cluster metadata uses.
@@ -245,7 +245,7 @@ pub fn timing(config: &Config) -> Timing {
     }
 }
 
-/// Opens the log directories, and creates the part of the control thread that will open the logs in them.
+/// Opens the log directories, and creates the part of the thread `hosting` that will open the logs in them.
 fn hosting(
     disk: &Disk,
     config: &Config,

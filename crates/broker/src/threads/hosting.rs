@@ -45,7 +45,7 @@ pub struct MetadataApplier {
     pub broker: BrokerId,
     /// The newest metadata that has reached this thread. There is a new version, too, when a view with them is published.
     pub images: watch::Sender<Arc<Image>>,
-    /// Tells requests and the life of the broker that the logs are open.
+    /// Tells requests and the lifecycle of the broker that the logs are open.
     pub logs_open: Arc<LogsOpen>,
 }
 

@@ -12,12 +12,12 @@ pub enum ControllerOrder {
     Request {
         /// The request to the active controller.
         request: Request,
-        /// The way back to the one who asked.
+        /// The channel for the reply.
         answered: ControllerReply,
     },
     /// Allocates producer ids to this node's broker.
     AllocateProducerIds {
-        /// The way back to the one who asked.
+        /// The channel for the reply.
         answered: ControllerReply,
     },
     /// Passes a message from the controller of another node to this node's controller.

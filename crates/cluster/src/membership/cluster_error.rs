@@ -9,9 +9,9 @@ use record::BrokerId;
 /// The reason why this node can't serve in its cluster.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum ClusterError {
-    /// The cluster has access rules, and the settings of this node don't say that it enforces them. The text describes one of them.
+    /// The cluster has ACLs, and the settings of this node don't say that it enforces them. The text describes one of them.
     #[error(
-        "the cluster has {0}, and this node would open a door if it served clients without an authorizer: set \
+        "the cluster has {0}, and this node would let every client do everything without an authorizer: set \
          authorizer.class.name={STANDARD_AUTHORIZER}; or set authorizer.class.name to nothing, and every client may do everything on \
          this node"
     )]
@@ -56,7 +56,7 @@ impl ClusterError {
         matches!(self, ClusterError::Outdated(_) | ClusterError::Twin(_))
     }
 
-    /// Returns the error if the cluster with the metadata `image` has access rules, although `authorization` doesn't say what this node
+    /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what this node
     /// does with them.
     pub fn of_acls(image: &Image, authorization: &Authorization) -> Option<ClusterError> {
         match authorization {

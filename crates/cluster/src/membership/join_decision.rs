@@ -157,7 +157,7 @@ pub enum JoinError {
 
 impl JoinError {
     /// Returns whether the node may ask again after a moment. A node that returns with an empty disk has to wait until the session of
-    /// its earlier life has ended.
+    /// its earlier process has ended.
     pub fn is_retriable(&self) -> bool {
         matches!(self, JoinError::IdInUse { .. } | JoinError::AddressInUse { .. })
     }

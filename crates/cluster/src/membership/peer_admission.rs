@@ -1,4 +1,4 @@
-//! Decides which other nodes may use a listener, so that a single broker is never open to strange nodes by mistake.
+//! Decides which other nodes may use a listener, so that a single broker is never open to unknown nodes by mistake.
 //!
 //! Clients aren't concerned: these rules hold only for requests by which a node joins the cluster, follows its metadata, or takes
 //! part in its decisions.
@@ -154,7 +154,7 @@ mod tests {
     #[test]
     fn a_single_broker_on_a_network_address_takes_no_nodes() {
         let (clients, controllers) = (ListenerAudience::Everyone, ListenerAudience::Controllers);
-        for (address, audience, is_cluster_wanted, has_distant_members, door) in [
+        for (address, audience, is_cluster_wanted, has_distant_members, admitted) in [
             ("127.0.0.1:9092", clients, false, false, AdmittedPeers::Open),
             ("[::1]:9092", clients, false, false, AdmittedPeers::Open),
             ("0.0.0.0:9092", clients, false, false, AdmittedPeers::Closed),
@@ -166,7 +166,7 @@ mod tests {
         ] {
             let address = address.parse().unwrap();
             let listening = ListenerFacts { address, audience, is_cluster_wanted, has_distant_members };
-            assert_eq!(AdmittedPeers::of(&listening), door, "{listening:?}");
+            assert_eq!(AdmittedPeers::of(&listening), admitted, "{listening:?}");
         }
     }
 
@@ -183,8 +183,8 @@ mod tests {
         };
         let is_open = |voters: Vec<Replica>| {
             let quorum = Status { voters, ..Status::default() };
-            let doors = PeerAdmission::new(&config, &["0.0.0.0:9092".parse().unwrap()], false, &quorum);
-            doors.check(0, [192, 0, 2, 1].into(), &Image::default()).is_ok()
+            let admission = PeerAdmission::new(&config, &["0.0.0.0:9092".parse().unwrap()], false, &quorum);
+            admission.check(0, [192, 0, 2, 1].into(), &Image::default()).is_ok()
         };
         assert!(!is_open(vec![member(1, "a")]), "a single broker takes no others");
         assert!(is_open(vec![member(1, "a"), member(2, "b")]));
@@ -195,14 +195,14 @@ mod tests {
         let own = OwnAddresses::of([]);
         let (address, here, elsewhere) =
             ("10.0.0.5:9092".parse().unwrap(), [127, 0, 0, 1].into(), [192, 0, 2, 1].into());
-        for (door, peer, refusal) in [
+        for (admitted, peer, refusal) in [
             (AdmittedPeers::Open, elsewhere, None),
             (AdmittedPeers::ThisMachine, here, None),
             (AdmittedPeers::ThisMachine, elsewhere, Some("only nodes on its own machine")),
             (AdmittedPeers::Closed, here, Some("no other nodes")),
         ] {
-            let checked = door.check(peer, address, &own);
-            assert_eq!(checked.is_err(), refusal.is_some(), "{door:?} {peer}");
+            let checked = admitted.check(peer, address, &own);
+            assert_eq!(checked.is_err(), refusal.is_some(), "{admitted:?} {peer}");
             if let (Err(text), Some(refusal)) = (checked, refusal) {
                 assert!(text.contains(refusal) && text.ends_with("start it with --cluster"), "{text}");
             }

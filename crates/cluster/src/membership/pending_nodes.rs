@@ -38,19 +38,19 @@ impl PendingNodes {
         quorum: &Status,
         now: Duration,
     ) -> Result<BrokerId, JoinError> {
-        let mut newcomers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        newcomers.retain(|newcomer| now < newcomer.until && image.broker(newcomer.id).is_none());
+        let mut pending = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        pending.retain(|node| now < node.until && image.broker(node.id).is_none());
         let has_broker = |id| image.broker(id).is_some() && !image.is_only_controller(id);
-        let is_known = |id| has_broker(id) || newcomers.iter().any(|newcomer| newcomer.id == id);
+        let is_known = |id| has_broker(id) || pending.iter().any(|node| node.id == id);
         let replicas = quorum.voters.iter().chain(&quorum.learners).map(|replica| &replica.member);
         let controllers = replicas.filter(|member| !is_known(member.node));
         let controllers = controllers.map(|member| controller(member, joining, quorum));
         let brokers = image.brokers().map(|broker| registered(broker));
         let members: Vec<Member<'_>> =
-            brokers.chain(newcomers.iter().map(|newcomer| newcomer.member(joining))).chain(controllers).collect();
+            brokers.chain(pending.iter().map(|node| node.member(joining))).chain(controllers).collect();
         let id = admit(joining, image.cluster_id(), &members)?;
-        newcomers.retain(|newcomer| newcomer.id != id);
-        newcomers.push(PendingNode {
+        pending.retain(|node| node.id != id);
+        pending.push(PendingNode {
             id,
             directories: joining.directories.to_vec(),
             host: joining.address.host.to_owned(),
@@ -74,7 +74,7 @@ pub fn is_displaced(image: &Image, registration: &RegisterBroker) -> bool {
 }
 
 impl PendingNode {
-    /// Returns the newcomer as a member. It has stopped if `joining` has its address.
+    /// Returns the pending node as a member. It has stopped if `joining` has its address.
     fn member(&self, joining: &JoiningNode<'_>) -> Member<'_> {
         let address = Address { host: &self.host, port: self.port };
         Member { id: self.id, directories: &self.directories, address, is_alive: address != joining.address }

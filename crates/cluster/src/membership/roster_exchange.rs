@@ -147,7 +147,7 @@ impl RosterExchange {
         match answer {
             RosterAnswer::Roster(theirs) => self.meet(theirs),
             RosterAnswer::Sketch(theirs) => self.judge(theirs),
-            RosterAnswer::Stranger | RosterAnswer::Vacant | RosterAnswer::Unknown => true,
+            RosterAnswer::OtherCluster | RosterAnswer::Vacant | RosterAnswer::Unknown => true,
         }
     }
 

@@ -19,7 +19,7 @@ pub enum RosterAnswer {
     /// only to judge whether this node is outdated.
     Sketch(Box<Roster>),
     /// A node of another cluster or of none has responded.
-    Stranger,
+    OtherCluster,
     /// Nobody listens at the address.
     Vacant,
     /// Nothing is known about the address.
@@ -31,7 +31,7 @@ impl RosterAnswer {
     pub fn of(response: &NodeStateResponse<'_>, address: &Address, cluster: Uuid, own: BrokerId) -> RosterAnswer {
         match Roster::decode(response.roster) {
             _ if !response.error_code.is_none() => RosterAnswer::Unknown,
-            _ if response.cluster_id != cluster => RosterAnswer::Stranger,
+            _ if response.cluster_id != cluster => RosterAnswer::OtherCluster,
             Ok(roster) => RosterAnswer::Roster(Box::new(roster)),
             Err(_) => RosterAnswer::Sketch(Box::new(sketch(response, address, own))),
         }
@@ -41,7 +41,7 @@ impl RosterAnswer {
     pub fn roster(&self) -> Option<&Roster> {
         match self {
             RosterAnswer::Roster(roster) | RosterAnswer::Sketch(roster) => Some(roster),
-            RosterAnswer::Stranger | RosterAnswer::Vacant | RosterAnswer::Unknown => None,
+            RosterAnswer::OtherCluster | RosterAnswer::Vacant | RosterAnswer::Unknown => None,
         }
     }
 }
@@ -57,7 +57,7 @@ pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStat
     let answer = async {
         let connection = Connection::open(address, options).await?;
         if is_kafkas_controller(&connection) {
-            return Ok(RosterAnswer::Stranger);
+            return Ok(RosterAnswer::OtherCluster);
         }
         let response = connection.call_unlisted(request).await?;
         Ok(RosterAnswer::of(&response.read()?, address, request.cluster_id, BrokerId(request.node_id)))

@@ -43,7 +43,7 @@ pub struct MetadataFetcher {
     pub observer: Observer,
     /// The id of the directory that would hold the node's metadata. Controllers show it to operators.
     pub directory: Uuid,
-    /// The setting that says whether this node enforces the access rules of the cluster.
+    /// The setting that says whether this node enforces the ACLs of the cluster.
     pub authorization: Authorization,
     /// The way to the thread that puts new metadata in force.
     pub hosting: HostingInbox,
@@ -52,17 +52,18 @@ pub struct MetadataFetcher {
 }
 
 impl Peers {
-    /// Follows the metadata log until the node stops. Registers the broker of `living` once the node knows its cluster. The thread `peers`
+    /// Follows the metadata log until the node stops. Registers the broker of `lifecycle` once the node knows its cluster. The thread `peers`
     /// must run.
-    pub fn follow(&self, follower: MetadataFetcher, living: BrokerLifecycle) {
-        let (clock, peers) = (living.clock.clone(), self.clone());
+    pub fn follow(&self, follower: MetadataFetcher, lifecycle: BrokerLifecycle) {
+        let (clock, peers) = (lifecycle.clock.clone(), self.clone());
         let silence = ControllerSilence { since: clock.monotonic(), reason: String::new(), is_reported: false };
-        let task = MetadataFetcherTask { peers: peers.clone(), follower, clock, newcomer: Some(living), silence };
+        let task =
+            MetadataFetcherTask { peers: peers.clone(), follower, clock, unregistered: Some(lifecycle), silence };
         self.runtime().spawn(async move { peers.report(task.run().await) });
     }
 
     /// Waits until this node can't serve in its cluster any longer, and returns the reason. The node must then stop. `images` are the
-    /// cluster metadata, which may get access rules that a node with this `authorization` would ignore.
+    /// cluster metadata, which may get ACLs that a node with this `authorization` would ignore.
     pub async fn cluster_error(
         &self,
         authorization: &Authorization,
@@ -109,7 +110,7 @@ struct MetadataFetcherTask {
     follower: MetadataFetcher,
     clock: Clock,
     /// The things with which the broker registers; `None` once the node knows that it can serve in the cluster.
-    newcomer: Option<BrokerLifecycle>,
+    unregistered: Option<BrokerLifecycle>,
     silence: ControllerSilence,
 }
 
@@ -251,8 +252,8 @@ impl MetadataFetcherTask {
         }
         self.note_active(connection)?;
         let Some(image) = progress.image else { return Ok(()) };
-        if let Some(living) = self.newcomer.take() {
-            self.begin_life(&image, living)?;
+        if let Some(lifecycle) = self.unregistered.take() {
+            self.begin_lifecycle(&image, lifecycle)?;
         }
         self.publish_state(&image);
         self.follower.hosting.add(|orders| {
@@ -262,16 +263,16 @@ impl MetadataFetcherTask {
         Ok(())
     }
 
-    /// Registers the broker, unless it would ignore access rules or the controllers would refuse it.
-    fn begin_life(&self, image: &Image, living: BrokerLifecycle) -> Result<(), ClusterError> {
+    /// Registers the broker, unless it would ignore ACLs or the controllers would refuse it.
+    fn begin_lifecycle(&self, image: &Image, lifecycle: BrokerLifecycle) -> Result<(), ClusterError> {
         let controller = self.follower.observer.next_request().controller;
         if let Some(error) = ClusterError::of_acls(image, &self.follower.authorization) {
             return Err(error);
         }
-        if let Some(error) = ClusterError::of_features(image, &living.registration.features, &controller) {
+        if let Some(error) = ClusterError::of_features(image, &lifecycle.registration.features, &controller) {
             return Err(error);
         }
-        self.peers.keep_registered(living);
+        self.peers.keep_registered(lifecycle);
         Ok(())
     }
 
@@ -294,8 +295,8 @@ impl MetadataFetcherTask {
         if *self.peers.0.active.borrow() != active {
             self.peers.set_active(active);
         }
-        match &self.newcomer {
-            Some(living) if now >= silence.since + living.timing.registration_timeout => {
+        match &self.unregistered {
+            Some(lifecycle) if now >= silence.since + lifecycle.timing.registration_timeout => {
                 Err(ClusterError::NoController(silence.reason.clone()))
             }
             _ => Ok(()),

@@ -12,7 +12,7 @@ use wire::messages::api_versions::ApiVersion;
 
 use super::lifecycle::address_update;
 use super::lifecycle::broker_lifecycle::{BrokerLifecycle, LifecycleEnd};
-use super::lifecycle::heartbeats::live;
+use super::lifecycle::heartbeats::keep_alive;
 use super::probes::probe_nodes;
 use super::raft_transport::{RaftTransport, SendingNode};
 use super::{ActiveController, PeerRuntime, Peers, PeersThread};
@@ -67,21 +67,21 @@ impl Peers {
         if let Some(controller) = self.0.controller.get() {
             handle.spawn(self.clone().register_controller(controller.clone()));
         }
-        if let Some(living) = self.0.living.lock().unwrap_or_else(PoisonError::into_inner).take() {
-            self.keep_registered(living);
+        if let Some(lifecycle) = self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            self.keep_registered(lifecycle);
         }
         Ok(())
     }
 
-    /// Keeps the broker registered until its life ends. The thread `peers` must run.
-    pub(super) fn keep_registered(&self, living: BrokerLifecycle) {
+    /// Keeps the broker registered until its lifecycle ends. The thread `peers` must run.
+    pub(super) fn keep_registered(&self, lifecycle: BrokerLifecycle) {
         let peers = self.clone();
-        self.runtime().spawn(self.clone().report_directories(living.replicas.clone(), living.images.clone()));
-        self.runtime().spawn(self.clone().keep_in_sync(living.led.clone(), living.images.clone()));
-        let published = Arc::clone(&living.replicas.published);
-        self.runtime().spawn(self.clone().report_logs(published, living.doubts.clone(), living.images.clone()));
+        self.runtime().spawn(self.clone().report_directories(lifecycle.replicas.clone(), lifecycle.images.clone()));
+        self.runtime().spawn(self.clone().keep_in_sync(lifecycle.led.clone(), lifecycle.images.clone()));
+        let published = Arc::clone(&lifecycle.replicas.published);
+        self.runtime().spawn(self.clone().report_logs(published, lifecycle.doubts.clone(), lifecycle.images.clone()));
         self.runtime().spawn(async move {
-            let end = live(&peers, living).await;
+            let end = keep_alive(&peers, lifecycle).await;
             if let LifecycleEnd::Refused(refusal) = end {
                 tracing::error!(%refusal, "the cluster no longer takes this broker; correct this and restart it");
             }
@@ -220,7 +220,7 @@ mod tests {
         }
     }
 
-    /// The first message to another controller starts the thread, maybe before [`Peers::set_living`] is called. The thread must register the
+    /// The first message to another controller starts the thread, maybe before [`Peers::set_lifecycle`] is called. The thread must register the
     /// broker also then.
     #[test]
     fn a_broker_lives_also_if_the_thread_runs_before_it() {
@@ -228,7 +228,7 @@ mod tests {
         let (_images, images) = watch::channel(Arc::default());
         let (_logs_open, logs_open) = watch::channel(false);
         let (published, clock) = (Arc::new(ArcSwap::from_pointee(View::default())), Clock::real());
-        let living = BrokerLifecycle {
+        let lifecycle = BrokerLifecycle {
             registration: registration(),
             timing: Timing::default(),
             doubts: Default::default(),
@@ -241,7 +241,7 @@ mod tests {
         let connecting = PeerConnectOptions { protection: Protection::default(), listener: "PLAINTEXT".to_owned() };
         let peers = Peers::new(BrokerId(1), Uuid([1; 16]), connecting, &Cluster::default().times, quorum);
         peers.start().unwrap();
-        peers.set_living(living);
+        peers.set_lifecycle(lifecycle);
         peers.leave(true);
         assert_eq!(*peers.0.end.borrow(), Some(LifecycleEnd::Stopped { is_permitted: false }));
         peers.stop();

@@ -1,4 +1,4 @@
-//! [`AuditedChange`]: a user, an access rule, a quota or a topic that a client has changed. It has no secrets.
+//! [`AuditedChange`]: a user, an ACL, a quota or a topic that a client has changed. It has no secrets.
 
 use access::Acl;
 use metadata::ConfigResource;
@@ -24,7 +24,7 @@ impl AuditedChange {
         AuditedChange { kind: "user", name: user.to_owned(), text: format!("{verb} the password for {mechanism}") }
     }
 
-    /// Returns the change that adds or removes an access rule.
+    /// Returns the change that adds or removes an ACL.
     pub fn of_acl(acl: &Acl, is_added: bool) -> AuditedChange {
         let verb = if is_added { "added" } else { "removed" };
         AuditedChange { kind: "acl", name: acl.principal.to_string(), text: format!("{verb}: {acl}") }

@@ -54,7 +54,7 @@ pub enum AuthenticationError {
     },
     /// The keys of the identity provider can't be read.
     #[error("sasl.oauthbearer.jwks.endpoint.url={url}: {reason}")]
-    Signers {
+    Jwks {
         /// The address of the keys, as configured.
         url: String,
         /// The reason why the keys can't be read.

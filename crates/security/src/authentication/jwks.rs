@@ -87,7 +87,7 @@ impl JwksCache {
         let url = address.split_once('?').map_or(address, |(before, _)| before).to_owned();
         let module = settings::login_module(config, name, Mechanism::OauthBearer)?;
         let (source, newest) = JwksSource::open(disk, address, module)
-            .map_err(|reason| AuthenticationError::Signers { url: url.clone(), reason })?;
+            .map_err(|reason| AuthenticationError::Jwks { url: url.clone(), reason })?;
         let refresh = if matches!(source, JwksSource::File(..)) { FILE_INTERVAL } else { refresh };
         let (newest, wanted) = (watch::Sender::new(newest.map(Arc::new)), watch::Sender::default());
         Ok((rules, Arc::new(JwksCache { url, source, newest, refresh, wanted })))
@@ -228,14 +228,14 @@ fn encryption(module: Option<&LoginModule>) -> Result<Tls, TlsError> {
 
 impl JwksThread {
     /// Starts the thread; `None` if there are no keys to follow.
-    pub fn start(signers: Vec<Arc<JwksCache>>) -> io::Result<Option<JwksThread>> {
-        if signers.is_empty() {
+    pub fn start(jwks: Vec<Arc<JwksCache>>) -> io::Result<Option<JwksThread>> {
+        if jwks.is_empty() {
             return Ok(None);
         }
-        let runtime = Builder::new_current_thread().thread_name("signers").enable_all().build()?;
+        let runtime = Builder::new_current_thread().thread_name("jwks").enable_all().build()?;
         let (stop, stopped) = oneshot::channel();
-        let thread = thread::Builder::new().name("signers".to_owned()).spawn(move || {
-            for one in signers {
+        let thread = thread::Builder::new().name("jwks".to_owned()).spawn(move || {
+            for one in jwks {
                 runtime.spawn(async move { one.follow().await });
             }
             let _ = runtime.block_on(stopped);
@@ -264,7 +264,7 @@ mod tests {
     fn old_keys_are_used_for_a_day_at_most() {
         let keys = br#"{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
         let keys = Some(Arc::new(Jwks::parse(keys).unwrap()));
-        let signers = JwksCache {
+        let jwks = JwksCache {
             url: "file:///keys".to_owned(),
             source: JwksSource::File(Disk::sim(SimDisk::new()), PathBuf::from("/keys")),
             newest: watch::Sender::new(keys.clone()),
@@ -272,7 +272,7 @@ mod tests {
             wanted: watch::Sender::default(),
         };
         let (mut outage, began) = (JwksOutage::default(), Instant::now());
-        let mut after = |hours: u64| signers.old_keys(&mut outage, "gone", began + Duration::from_secs(hours * 3600));
+        let mut after = |hours: u64| jwks.old_keys(&mut outage, "gone", began + Duration::from_secs(hours * 3600));
         assert_eq!([after(0), after(23), after(24)], [keys.clone(), keys, None]);
     }
 }

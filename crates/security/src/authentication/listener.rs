@@ -97,9 +97,9 @@ impl Authentication {
     }
 
     /// Returns the sources of the keys with which tokens are signed, which change while the node runs.
-    pub fn signers(&self) -> Vec<Arc<JwksCache>> {
+    pub fn jwks(&self) -> Vec<Arc<JwksCache>> {
         let listeners = self.listeners.iter().flatten();
-        listeners.filter_map(|listener| listener.tokens.as_ref()).map(|(_, signers)| Arc::clone(signers)).collect()
+        listeners.filter_map(|listener| listener.tokens.as_ref()).map(|(_, jwks)| Arc::clone(jwks)).collect()
     }
 
     /// Logs a warning for each listener at which nobody can log in.
@@ -196,12 +196,12 @@ impl SaslListener {
         message: &[u8],
         now_ms: i64,
     ) -> Option<impl Future<Output = ()> + use<>> {
-        let (LoginState::Exchanging(exchange), Some((rules, signers))) = (state, &self.tokens) else { return None };
+        let (LoginState::Exchanging(exchange), Some((rules, jwks))) = (state, &self.tokens) else { return None };
         let token = exchange.server.token(message).filter(|_| !exchange.has_waited)?;
-        let mut newest = signers.subscribe();
+        let mut newest = jwks.subscribe();
         let keys = newest.borrow_and_update().clone();
         exchange.has_waited = rules.lacks_key(keys.as_deref(), token, now_ms);
-        exchange.has_waited.then(|| signers.renewed(newest))
+        exchange.has_waited.then(|| jwks.renewed(newest))
     }
 
     /// Handles the next message of a client that logs in.
@@ -224,10 +224,9 @@ impl SaslListener {
             Ok(ServerStep::Refuse(message, error)) => {
                 // Counted now, because many clients close the connection instead of acknowledging the message.
                 self.count(mechanism, |(_, failed)| failed);
-                if let (TokenError::Signature(_), Some((_, signers)), false) =
-                    (&error, &self.tokens, exchange.has_waited)
+                if let (TokenError::Signature(_), Some((_, jwks)), false) = (&error, &self.tokens, exchange.has_waited)
                 {
-                    signers.ask_soon();
+                    jwks.ask_soon();
                 }
                 Ok(SaslAnswer { message, refused: Some(failed(&Failure::Token(error))), ..SaslAnswer::default() })
             }
@@ -263,7 +262,7 @@ impl SaslListener {
     ) -> Result<ServerStep, LoginFailure> {
         let mechanism = exchange.server.mechanism();
         let account_of = |hash, user: &str| self.accounts.of(facts.image, hash, user);
-        let keys = self.tokens.as_ref().and_then(|(_, signers)| signers.newest());
+        let keys = self.tokens.as_ref().and_then(|(_, jwks)| jwks.newest());
         let delegated = |hash, id: &str| match facts.delegation {
             Some(delegation) => delegation.account(facts.image, hash, id, facts.now_ms),
             None => account_of(hash, id),

@@ -1,4 +1,4 @@
-//! Finds the doors that an operator may have left open: listeners at which others on the network can connect or read along, and users whose
+//! Finds what an operator may have left unprotected: listeners at which others on the network can connect or read along, and users whose
 //! rights nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its findings.
 
 use std::net::SocketAddr;
@@ -19,12 +19,12 @@ pub struct ListenerProtection {
     pub knows_users: bool,
 }
 
-/// A door that is open, with the way to close it.
+/// A gap in the protection of a node, with the way to close it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecurityWarning {
     /// A clause that says what others can do.
     pub danger: &'static str,
-    /// A clause with the settings that close the door.
+    /// A clause with the settings that close the gap.
     pub advice: String,
 }
 
@@ -36,7 +36,7 @@ impl ListenerProtection {
         encrypted: &[Option<Arc<EncryptedListener>>],
     ) -> Vec<ListenerProtection> {
         let listeners = config.listeners.iter().zip(addresses).zip(encrypted);
-        let guard = |((listener, address), encrypted): ((&config::Listener, &SocketAddr), &Option<_>)| {
+        let protection = |((listener, address), encrypted): ((&config::Listener, &SocketAddr), &Option<_>)| {
             let needs_certificate =
                 encrypted.as_ref().is_some_and(|tls: &Arc<EncryptedListener>| tls.needs_client_certificate);
             ListenerProtection {
@@ -45,11 +45,11 @@ impl ListenerProtection {
                 knows_users: listener.has_sasl || needs_certificate,
             }
         };
-        listeners.map(guard).collect()
+        listeners.map(protection).collect()
     }
 
     /// Returns the danger for a listener that others on the network can use against its clients; `None` if there is none.
-    pub fn open_door(self) -> Option<SecurityWarning> {
+    pub fn warning(self) -> Option<SecurityWarning> {
         let (danger, advice) = match (self.is_encrypted, self.knows_users) {
             _ if !self.is_on_network => return None,
             (true, true) => return None,
@@ -74,24 +74,25 @@ pub fn is_on_network(address: SocketAddr) -> bool {
     !address.ip().to_canonical().is_loopback()
 }
 
-/// Returns the danger for a node whose listeners know their users, while no access rules hold for them; `None` if there is none, or if the
+/// Returns the danger for a node whose listeners know their users, while no ACLs hold for them; `None` if there is none, or if the
 /// operator wants that.
-pub fn unlimited_users(guards: &[ListenerProtection], authorization: &Authorization) -> Option<SecurityWarning> {
-    let is_open = matches!(authorization, Authorization::Unset) && guards.iter().any(|guard| guard.knows_users);
+pub fn unlimited_users(protections: &[ListenerProtection], authorization: &Authorization) -> Option<SecurityWarning> {
+    let is_open =
+        matches!(authorization, Authorization::Unset) && protections.iter().any(|protection| protection.knows_users);
     is_open.then(|| SecurityWarning {
         danger: "every user may do everything, also what only nodes and administrators need",
         advice: format!("set authorizer.class.name={STANDARD_AUTHORIZER} and super.users"),
     })
 }
 
-/// Logs a warning for each open door of a node with these listeners.
-pub fn warn(config: &Config, guards: &[ListenerProtection]) {
-    for (listener, guard) in config.listeners.iter().zip(guards) {
-        if let Some(SecurityWarning { danger, advice }) = guard.open_door() {
+/// Logs a warning for each gap in the protection of a node with these listeners.
+pub fn warn(config: &Config, protections: &[ListenerProtection]) {
+    for (listener, protection) in config.listeners.iter().zip(protections) {
+        if let Some(SecurityWarning { danger, advice }) = protection.warning() {
             tracing::warn!(listener = listener.name, "{danger}: {advice}");
         }
     }
-    if let Some(SecurityWarning { danger, advice }) = unlimited_users(guards, &config.authorization) {
+    if let Some(SecurityWarning { danger, advice }) = unlimited_users(protections, &config.authorization) {
         tracing::warn!("{danger}: {advice}");
     }
 }
@@ -112,26 +113,30 @@ mod tests {
             ("10.0.0.1:9092", false, true, Some("add --tls, or use SASL_SSL")),
             ("10.0.0.1:9092", true, true, None),
         ] {
-            let guard = ListenerProtection {
+            let protection = ListenerProtection {
                 is_on_network: is_on_network(address.parse().unwrap()),
                 is_encrypted,
                 knows_users,
             };
-            assert_eq!(guard.open_door().map(|door| door.advice).as_deref(), advice, "{address} {guard:?}");
+            assert_eq!(
+                protection.warning().map(|warning| warning.advice).as_deref(),
+                advice,
+                "{address} {protection:?}"
+            );
         }
     }
 
     #[test]
     fn users_need_an_authorizer_unless_the_operator_wants_none() {
-        let guard = |knows_users| ListenerProtection { is_on_network: false, is_encrypted: false, knows_users };
+        let protection = |knows_users| ListenerProtection { is_on_network: false, is_encrypted: false, knows_users };
         for (knows_users, authorization, is_open) in [
             (false, Authorization::Unset, false),
             (true, Authorization::Unset, true),
             (true, Authorization::Off, false),
             (true, Authorization::On(Settings::default()), false),
         ] {
-            let door = unlimited_users(&[guard(false), guard(knows_users)], &authorization);
-            assert_eq!(door.is_some(), is_open, "{knows_users} {authorization:?}");
+            let warning = unlimited_users(&[protection(false), protection(knows_users)], &authorization);
+            assert_eq!(warning.is_some(), is_open, "{knows_users} {authorization:?}");
         }
     }
 }

@@ -22,7 +22,7 @@ pub fn handle(call: &Call<'_>, request: AlterClientQuotasRequest<'_>, _outbox: &
     let changes: Vec<QuotaChange> = request.entries.iter().map(|entry| change(&entry)).collect();
     let only_checks = request.validate_only;
     let intent = Intent::AlterClientQuotas(AlterClientQuotas { changes: changes.clone(), only_checks });
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     Handled::later(async move {
         let altered = match checked {
             Ok(()) => {
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: AlterClientQuotasRequest<'_>, _outbox: &
             Err(error) => vec![Some(error); changes.len()],
         };
         let made = changes.iter().zip(&results).filter(|(_, error)| error.is_none() && !only_checks);
-        rights.note_changes(made.map(|(change, _)| AuditedChange::of_quota(change)));
+        authorization.note_changes(made.map(|(change, _)| AuditedChange::of_quota(change)));
         move |outbox: &mut Outbox| {
             let entries = changes.iter().zip(&results).map(|(change, error)| EntryData {
                 error_code: error.as_ref().map_or(ErrorCode::NONE, |error| error.code),

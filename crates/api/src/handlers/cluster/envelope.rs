@@ -48,7 +48,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         connection: &connection,
         is_forwarded: true,
         is_exempt: Cell::new(false),
-        rights: CallAuthorization::default(),
+        authorization: CallAuthorization::default(),
         ..*call
     };
     let mut inner = Outbox::default();

@@ -26,7 +26,7 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
     let theirs = Roster::decode(request.roster).ok();
     // A starting node with a wrong setting asks once, and has another client id.
     if ![Uuid::ZERO, node.cluster.id].contains(&request.cluster_id) && is_client_id(call.client_id) {
-        note_stranger(call, request.cluster_id, theirs.as_ref());
+        note_foreign_call(call, request.cluster_id, theirs.as_ref());
     }
     let checked = node.cluster.peer_admission.check(listener, peer, call.view.image());
     if let Err(text) = checked.and_then(|()| node.cluster.peer_admission.check_audience(listener)) {
@@ -63,16 +63,16 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
 }
 
 /// Notes that a running node of `cluster`, which has the roster `theirs`, has called this one.
-fn note_stranger(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
+fn note_foreign_call(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
     let Some(own) = call.node.cluster.peers.introducer().map(|introducer| introducer.roster().own) else { return };
     let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
     let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
     let is_here = |member: &&Voter| is_same_place(member, &own);
-    let strange = ForeignCall {
+    let foreign = ForeignCall {
         cluster,
         address: address.unwrap_or_else(|| format!("{}:PORT", call.connection.peer.ip())),
         node: theirs.and_then(|theirs| theirs.members().find(is_here)).map(|member| member.node.0),
     };
     let has_topics = call.view.image().topics().iter().any(|topic| !is_internal(&topic.name));
-    call.node.cluster.peers.strangers().note(&strange, has_topics, call.node.clock.monotonic());
+    call.node.cluster.peers.foreign_calls().note(&foreign, has_topics, call.node.clock.monotonic());
 }

@@ -110,7 +110,7 @@ pub struct Alteration {
     result_indexes: Vec<usize>,
     /// The client that has sent the request, which the controller gets to know.
     client: ForwardedClient,
-    rights: ClientAuthorization,
+    authorization: ClientAuthorization,
 }
 
 impl Alteration {
@@ -119,9 +119,9 @@ impl Alteration {
     pub fn new(call: &Call<'_>, requested: Vec<RequestedChanges>, options: AlterationOptions) -> Alteration {
         let AlterationOptions { replaces_all: replace, validate_only } = options;
         let (mut results, mut result_indexes, mut resources) = (Vec::new(), Vec::new(), Vec::new());
-        let rights = call.authorization();
+        let authorization = call.authorization();
         for RequestedChanges { resource_type, resource_name, changes } in requested {
-            if let Err(error) = rights.check_configs(Operation::AlterConfigs, resource_type, &resource_name) {
+            if let Err(error) = authorization.check_configs(Operation::AlterConfigs, resource_type, &resource_name) {
                 results.push(AlterationResult { resource_type, resource_name, error: Some(error) });
                 continue;
             }
@@ -151,7 +151,7 @@ impl Alteration {
             for_controller,
             result_indexes,
             client,
-            rights: rights.clone(),
+            authorization: authorization.clone(),
         }
     }
 
@@ -189,7 +189,7 @@ impl Alteration {
         let decided = decided.map_err(|error| KafkaError::new(error.code(), error.to_string()))?;
         let AlterConfigs { resources, replace, validate_only, .. } = &self.for_controller;
         let made = resources.iter().zip(&decided).filter(|(_, alteration)| alteration.result.is_ok() && !validate_only);
-        self.rights.note_changes(made.map(|(changes, _)| AuditedChange::of_configs(changes, *replace)));
+        self.authorization.note_changes(made.map(|(changes, _)| AuditedChange::of_configs(changes, *replace)));
         Ok(decided.iter().map(|alteration| alteration.result.as_ref().err().map(refusal_error)).collect())
     }
 

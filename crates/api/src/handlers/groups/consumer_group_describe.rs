@@ -23,10 +23,10 @@ const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is
 
 /// Describes consumer groups and their members. Responds with one result for each group, however often the request names it.
 pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let (image, rights) = (Arc::clone(call.view.image()), call.authorization());
+    let (image, authorization) = (Arc::clone(call.view.image()), call.authorization());
     let describe = |group: &str| {
         check_served(call)?;
-        rights.check(Operation::Describe, Resource::group(group))?;
+        authorization.check(Operation::Describe, Resource::group(group))?;
         super::coordinator(call, group)?.read(|shard| shard.describe_consumer_group(&image, group))
     };
     let GroupResults { names, results } = super::query_each(request.group_ids.iter(), describe);
@@ -34,14 +34,15 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox
     let image = Arc::clone(&image);
     super::respond_all(call, outbox, results, move |responder, results, outbox| {
         let groups = names.iter().zip(&results).map(|(name, result)| match result {
-            Ok(group) if has_hidden_topics(group, &image, &rights) => DescribedGroup {
+            Ok(group) if has_hidden_topics(group, &image, &authorization) => DescribedGroup {
                 error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
                 error_message: Some(HIDDEN_TOPICS),
                 group_id: name,
                 ..Default::default()
             },
             Ok(group) => {
-                let operations = rights.operations(has_operations && group.error.is_none(), Resource::group(name));
+                let operations =
+                    authorization.operations(has_operations && group.error.is_none(), Resource::group(name));
                 described_group(name, group, &image, operations)
             }
             Err(error) => DescribedGroup { error_code: *error, group_id: name, ..Default::default() },
@@ -51,10 +52,10 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox
 }
 
 /// Returns whether a member of the group has partitions of a topic that the client may not know.
-fn has_hidden_topics(group: &DescribedConsumerGroup, image: &Image, rights: &ClientAuthorization) -> bool {
+fn has_hidden_topics(group: &DescribedConsumerGroup, image: &Image, authorization: &ClientAuthorization) -> bool {
     let assigned = group.members.iter().flat_map(|member| member.assigned.iter().chain(&member.target));
     let mut topics = assigned.filter_map(|(id, _)| image.topic_by_id(*id));
-    topics.any(|topic| !rights.may(Operation::Describe, Resource::topic(&topic.name)))
+    topics.any(|topic| !authorization.may(Operation::Describe, Resource::topic(&topic.name)))
 }
 
 fn described_group<'r>(

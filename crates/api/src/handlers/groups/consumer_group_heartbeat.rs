@@ -25,11 +25,11 @@ const ASSIGNMENT_DELAY: Duration = Duration::from_millis(4);
 /// Records that the member is alive. The response contains the member's assignment if it changed, and is then sent after
 /// [`ASSIGNMENT_DELAY`].
 pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let (rights, version) = (call.authorization(), call.version());
-    let may_describe = super::may_describe(&rights);
+    let (authorization, version) = (call.authorization(), call.version());
+    let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);
     let fresh_id = super::new_member_id(call, request.member_id);
-    let checked = check_served(call).and_then(|()| check_rights(&rights, &request));
+    let checked = check_served(call).and_then(|()| check_rights(&authorization, &request));
     let ran = checked.and_then(|()| super::writable_coordinator(call, request.group_id)).and_then(|coordinator| {
         coordinator.run(fresh_id, |shard, step| shard.consumer_group_heartbeat(step, client, version, &request))
     });
@@ -40,10 +40,13 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbo
 }
 
 /// Checks that the client may be a member of the group, and may know the topics that it names.
-fn check_rights(rights: &ClientAuthorization, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<(), ErrorCode> {
-    rights.check(Operation::Read, Resource::group(request.group_id))?;
+fn check_rights(
+    authorization: &ClientAuthorization,
+    request: &ConsumerGroupHeartbeatRequest<'_>,
+) -> Result<(), ErrorCode> {
+    authorization.check(Operation::Read, Resource::group(request.group_id))?;
     let mut topics = request.subscribed_topic_names.iter().flat_map(|names| names.iter());
-    topics.try_for_each(|name| rights.check(Operation::Describe, Resource::topic(name)))
+    topics.try_for_each(|name| authorization.check(Operation::Describe, Resource::topic(name)))
 }
 
 fn changes_assignment(result: &ConsumerHeartbeatResponse) -> bool {

@@ -10,9 +10,9 @@ use crate::call::{Call, Handled};
 
 /// Deletes consumer groups without members. Responds with one result for each group, however often the request names it.
 pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let delete = |group: &str| {
-        rights.check(Operation::Delete, Resource::group(group))?;
+        authorization.check(Operation::Delete, Resource::group(group))?;
         let coordinator = super::writable_coordinator(call, group)?;
         coordinator.run(Uuid::ZERO, |shard, step| shard.delete_group(step, group))
     };

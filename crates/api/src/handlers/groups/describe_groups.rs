@@ -13,9 +13,9 @@ use crate::call::{Call, Handled};
 /// Describes classic consumer groups and their members. Responds with one result for each group, however often the request names
 /// it.
 pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let (version, rights) = (call.version(), call.authorization());
+    let (version, authorization) = (call.version(), call.authorization());
     let describe = |group: &str| {
-        rights.check(Operation::Describe, Resource::group(group))?;
+        authorization.check(Operation::Describe, Resource::group(group))?;
         let coordinator = call.node.coordinators.groups.shard_of_group(group)?;
         coordinator.read(|shard| shard.describe_group(version, group))
     };
@@ -24,7 +24,8 @@ pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut 
     super::respond_all(call, outbox, results, move |responder, results, outbox| {
         let groups = names.iter().zip(&results).map(|(name, result)| match result {
             Ok(group) => {
-                let operations = rights.operations(has_operations && group.error.is_none(), Resource::group(name));
+                let operations =
+                    authorization.operations(has_operations && group.error.is_none(), Resource::group(name));
                 described_group(name, group, operations)
             }
             Err(error) => messages::DescribedGroup { error_code: *error, group_id: name, ..Default::default() },

@@ -71,8 +71,8 @@ struct CoordinatorQuery {
 
 impl CoordinatorQuery {
     fn new(call: &Call<'_>, request: &FindCoordinatorRequest<'_>) -> CoordinatorQuery {
-        let rights = call.authorization();
-        let key = |key: &str| (key.into(), check(&rights, request.key_type, key));
+        let authorization = call.authorization();
+        let key = |key: &str| (key.into(), check(&authorization, request.key_type, key));
         let keys = match call.version() {
             MANY_KEYS_FROM.. => request.coordinator_keys.iter().map(key).collect(),
             _ => vec![key(request.key)],
@@ -146,10 +146,10 @@ impl CoordinatorQuery {
 }
 
 /// Checks that the client may describe a group or a transactional id.
-fn check(rights: &ClientAuthorization, key_type: i8, key: &str) -> Result<(), ErrorCode> {
+fn check(authorization: &ClientAuthorization, key_type: i8, key: &str) -> Result<(), ErrorCode> {
     match key_type {
-        GROUP => rights.check(Operation::Describe, Resource::group(key)),
-        TRANSACTION => rights.check(Operation::Describe, Resource::transactional_id(key)),
+        GROUP => authorization.check(Operation::Describe, Resource::group(key)),
+        TRANSACTION => authorization.check(Operation::Describe, Resource::transactional_id(key)),
         _ => Ok(()),
     }
 }

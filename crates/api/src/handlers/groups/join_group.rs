@@ -15,11 +15,11 @@ const NULL_PROTOCOL_FROM: i16 = 7;
 
 /// Adds the member to the classic group, and responds when all members have joined and the group has a new generation.
 pub fn handle(call: &Call<'_>, request: JoinGroupRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let (rights, version) = (call.authorization(), call.version());
-    let may_describe = super::may_describe(&rights);
+    let (authorization, version) = (call.authorization(), call.version());
+    let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);
     let fresh_id = super::new_member_id(call, request.member_id);
-    let checked = rights.check(Operation::Read, Resource::group(request.group_id));
+    let checked = authorization.check(Operation::Read, Resource::group(request.group_id));
     let coordinator = checked.and_then(|()| super::named_writable_coordinator(call, request.group_id));
     let waiting = coordinator.and_then(|coordinator| {
         coordinator

@@ -20,15 +20,15 @@ pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outb
     let types = known_names(request.types_filter.iter(), &TYPES);
     let coordinators = call.node.coordinators.groups.shards();
     let results = coordinators.iter().map(|coordinator| coordinator.read(|shard| shard.list_groups(&states, &types)));
-    let rights = call.authorization();
-    let sees_all = rights.may(Operation::Describe, Resource::CLUSTER);
+    let authorization = call.authorization();
+    let sees_all = authorization.may(Operation::Describe, Resource::CLUSTER);
     super::respond_all(call, outbox, results.collect(), move |responder, results, outbox| {
         let error = |result: &Result<_, ErrorCode>| result.as_ref().err().copied();
         // Another broker coordinates such a shard now. Clients send the request to all brokers.
         let error = results.iter().filter_map(error).find(|error| *error != ErrorCode::NOT_COORDINATOR);
         let listed = results.iter().flatten().flatten().filter(|_| error.is_none());
         let is_seen = |group: &&coordinator::ListedGroup| {
-            sees_all || rights.may(Operation::Describe, Resource::group(&group.group))
+            sees_all || authorization.may(Operation::Describe, Resource::group(&group.group))
         };
         let groups = listed.filter(is_seen).map(|group: &coordinator::ListedGroup| ListedGroup {
             group_id: &group.group,

@@ -20,9 +20,9 @@ const TOPIC_IDS_FROM: i16 = 10;
 /// Commits the offsets of a consumer group, and responds when they are durable. Partitions that don't exist get an error and no
 /// committed offset: tools would try for ever to find the end offset of such a partition.
 pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
-    let refused = rights.check(Operation::Read, Resource::group(request.group_id)).err();
-    let check = |topic| CheckedTopic::new(call, &topic, &rights, refused);
+    let authorization = call.authorization();
+    let refused = authorization.check(Operation::Read, Resource::group(request.group_id)).err();
+    let check = |topic| CheckedTopic::new(call, &topic, &authorization, refused);
     let topics: Vec<CheckedTopic> = request.topics.iter().map(check).collect();
     let existing: Array<'_, _> =
         request.topics.iter().zip(&topics).filter_map(|(topic, checked)| checked.existing(&topic)).collect();
@@ -59,14 +59,14 @@ impl CheckedTopic {
     fn new(
         call: &Call<'_>,
         topic: &OffsetCommitRequestTopic<'_>,
-        rights: &ClientAuthorization,
+        authorization: &ClientAuthorization,
         refused: Option<ErrorCode>,
     ) -> CheckedTopic {
         let image = call.view.image();
         let uses_ids = call.version() >= TOPIC_IDS_FROM;
         let found = if uses_ids { image.topic_by_id(topic.topic_id) } else { image.topic(topic.name) };
         let name = if uses_ids { found.map(|found| &*found.name) } else { Some(topic.name) };
-        let check = |name| rights.check(Operation::Read, Resource::topic(name)).err();
+        let check = |name| authorization.check(Operation::Read, Resource::topic(name)).err();
         let refused = refused.or_else(|| name.and_then(check));
         let error = |partition: i32| match found {
             _ if refused.is_some() => refused,

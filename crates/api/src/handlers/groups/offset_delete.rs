@@ -15,10 +15,10 @@ use crate::call::{Call, Handled};
 /// Deletes committed offsets of a consumer group, and responds when the deletion is durable. If the whole group has an error, the
 /// response has no topics.
 pub fn handle(call: &Call<'_>, request: OffsetDeleteRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
-    let checked = rights.check(Operation::Delete, Resource::group(request.group_id));
+    let authorization = call.authorization();
+    let checked = authorization.check(Operation::Delete, Resource::group(request.group_id));
     let topics: Vec<CheckedTopic> =
-        request.topics.iter().map(|topic| CheckedTopic::new(call, &topic, &rights)).collect();
+        request.topics.iter().map(|topic| CheckedTopic::new(call, &topic, &authorization)).collect();
     let existing = request.topics.iter().zip(&topics).map(|(topic, checked)| checked.existing(topic)).collect();
     let coordinator = checked.and_then(|()| super::named_writable_coordinator(call, request.group_id));
     let request = OffsetDeleteRequest { topics: existing, ..request };
@@ -47,8 +47,8 @@ struct CheckedPartition {
 }
 
 impl CheckedTopic {
-    fn new(call: &Call<'_>, topic: &OffsetDeleteRequestTopic<'_>, rights: &ClientAuthorization) -> CheckedTopic {
-        let refused = rights.check(Operation::Read, Resource::topic(topic.name)).err();
+    fn new(call: &Call<'_>, topic: &OffsetDeleteRequestTopic<'_>, authorization: &ClientAuthorization) -> CheckedTopic {
+        let refused = authorization.check(Operation::Read, Resource::topic(topic.name)).err();
         let found = call.view.image().topic(topic.name);
         let exists = |index| found.is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
         let error = |index| refused.or((!exists(index)).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));

@@ -49,10 +49,11 @@ fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_lef
     if !take_items(items_left, counts) {
         return too_large(request.group_id);
     }
-    let (rights, mut seen) = (call.authorization(), SeenPartitions::new());
+    let (authorization, mut seen) = (call.authorization(), SeenPartitions::new());
     let topics = request.topics.as_ref();
-    let topics = topics
-        .map(|topics| topics.iter().map(|topic| RequestedTopic::named(&topic, &mut seen).checked(&rights)).collect());
+    let topics = topics.map(|topics| {
+        topics.iter().map(|topic| RequestedTopic::named(&topic, &mut seen).checked(&authorization)).collect()
+    });
     let group = RequestedGroup { name: request.group_id.into(), topics };
     let result = fetch(call, &group, None, request.require_stable);
     (group, result)
@@ -68,11 +69,11 @@ fn fetch_one_of_many(
     if !take_items(items_left, counts) {
         return too_large(group.group_id);
     }
-    let (rights, mut seen) = (call.authorization(), SeenPartitions::new());
+    let (authorization, mut seen) = (call.authorization(), SeenPartitions::new());
     let topics = group.topics.as_ref().map(|topics| {
         let uses_ids = call.version() >= TOPIC_IDS_FROM;
         let image = call.view.image();
-        let resolve = |topic| RequestedTopic::resolve(&topic, image, uses_ids, &mut seen).checked(&rights);
+        let resolve = |topic| RequestedTopic::resolve(&topic, image, uses_ids, &mut seen).checked(&authorization);
         topics.iter().map(resolve).collect()
     });
     let requested = RequestedGroup { name: group.group_id.into(), topics };
@@ -101,15 +102,15 @@ fn fetch(
     member: Option<(&str, i32)>,
     require_stable: bool,
 ) -> Result<StepOutcome<CommittedOffsets>, ErrorCode> {
-    let rights = call.authorization();
-    rights.check(Operation::Describe, Resource::group(&group.name))?;
+    let authorization = call.authorization();
+    authorization.check(Operation::Describe, Resource::group(&group.name))?;
     let partitions = group.known_partitions();
     let coordinator = call.node.coordinators.groups.shard_of_group(&group.name)?;
     let mut fetched = coordinator.run(Uuid::ZERO, |shard, step| {
         shard.offset_fetch(step, &group.name, member, partitions.as_deref(), require_stable)
     })?;
     if let (None, Ok(all)) = (&partitions, &mut fetched.value) {
-        all.retain(|offset| rights.may(Operation::Describe, Resource::topic(&offset.topic)));
+        all.retain(|offset| authorization.may(Operation::Describe, Resource::topic(&offset.topic)));
     }
     Ok(fetched)
 }

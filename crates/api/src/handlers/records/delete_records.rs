@@ -35,9 +35,9 @@ const LOOK_AGAIN: Duration = Duration::from_millis(250);
 /// Deletes the records below the requested offsets. Runs on a pool thread, because the new log start offsets have to be on disk
 /// before the response.
 pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
-        let checked = rights.check(Operation::Delete, Resource::topic(topic.name));
+        let checked = authorization.check(Operation::Delete, Resource::topic(topic.name));
         let deletion = |partition: &_| PartitionDeletion::new(call, topic.name, checked, partition);
         TopicDeletion { name: topic.name.to_owned(), partitions: unique(&topic).iter().map(deletion).collect() }
     });

@@ -38,16 +38,16 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
     if !matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED) || request.max_bytes < 0 {
         return reject(call, ErrorCode::INVALID_REQUEST, outbox);
     }
-    let (doors, Connection { listener, peer, .. }) = (&call.node.cluster.peer_admission, call.connection);
-    let (audience, rights) = (doors.audience(*listener), call.authorization());
+    let (admission, Connection { listener, peer, .. }) = (&call.node.cluster.peer_admission, call.connection);
+    let (audience, authorization) = (admission.audience(*listener), call.authorization());
     match metadata_log::requested(&request) {
         // The metadata contain settings that DescribeConfigs hides from clients, such as passwords.
-        Some(_) if doors.check(*listener, peer.ip(), call.view.image()).is_err() => {
+        Some(_) if admission.check(*listener, peer.ip(), call.view.image()).is_err() => {
             return reject(call, ErrorCode::CLUSTER_AUTHORIZATION_FAILED, outbox);
         }
         Some(partition) if audience != ListenerAudience::Clients => {
             call.exempt_node();
-            return match rights.check(Operation::ClusterAction, Resource::CLUSTER) {
+            return match authorization.check(Operation::ClusterAction, Resource::CLUSTER) {
                 Ok(()) => metadata_log::handle(call, &request, partition, outbox),
                 Err(error_code) => reject(call, error_code, outbox),
             };
@@ -61,7 +61,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         call.exempt_node();
     }
     let sender =
-        FetchClient::of(call.version(), &request, rights, || leader_side(call.node), |rack| nearer(call, rack));
+        FetchClient::of(call.version(), &request, authorization, || leader_side(call.node), |rack| nearer(call, rack));
     if let FetchClient::Follower(_) = sender {
         let connection = call.connection;
         // A false follower would make producers believe that their records are safe.

@@ -98,9 +98,9 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
     }
     let reader =
         Requester { replica_id: request.replica_id, reads_committed: request.isolation_level == READ_COMMITTED };
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
-        let checked = rights.check(Operation::Describe, Resource::topic(topic.name));
+        let checked = authorization.check(Operation::Describe, Resource::topic(topic.name));
         let lookup = |(index, partition): (i32, Option<ListOffsetsPartition>)| {
             let valid = checked.and_then(|()| partition.filter(|_| is_level_valid).ok_or(ErrorCode::INVALID_REQUEST));
             PartitionLookup { index, state: valid.and_then(|partition| look_up(call, &reader, topic.name, &partition)) }

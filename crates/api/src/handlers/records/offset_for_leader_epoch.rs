@@ -18,10 +18,11 @@ pub fn handle(call: &Call<'_>, request: OffsetForLeaderEpochRequest<'_>, outbox:
     if request.replica_id >= 0 {
         call.exempt_node();
     }
-    let rights = call.authorization();
-    let is_node = rights.may(Operation::ClusterAction, Resource::CLUSTER);
+    let authorization = call.authorization();
+    let is_node = authorization.may(Operation::ClusterAction, Resource::CLUSTER);
     let topics = request.topics.iter().map(|topic| {
-        let checked = if is_node { Ok(()) } else { rights.check(Operation::Describe, Resource::topic(topic.topic)) };
+        let checked =
+            if is_node { Ok(()) } else { authorization.check(Operation::Describe, Resource::topic(topic.topic)) };
         let partitions = topic.partitions.iter().map(|partition| response(call, topic.topic, checked, &partition));
         OffsetForLeaderTopicResult { topic: topic.topic, partitions: partitions.collect() }
     });

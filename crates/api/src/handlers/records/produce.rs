@@ -3,7 +3,7 @@
 //!
 //! The Produce requests of one turn take these steps together:
 //! 1. [`gather`] decodes each request and checks its batches, before any lock is taken;
-//! 2. [`enrol`] asks the coordinators of producers that begin a transaction in a partition;
+//! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition;
 //! 3. [`open`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;
@@ -43,7 +43,7 @@ pub struct ProduceTurn<'f> {
 }
 
 impl<'f> ProduceTurn<'f> {
-    /// Decodes a Produce request and adds its valid batches to those of the turn (one read from a connection), which are appended
+    /// Decodes a Produce request and adds its valid batches to those of the turn, which are appended
     /// together.
     pub fn add(
         &mut self,
@@ -55,7 +55,7 @@ impl<'f> ProduceTurn<'f> {
         Ok(())
     }
 
-    /// Appends all batches of the turn (one read from a connection), and responds to the requests in order. Returns a future for
+    /// Appends all batches of the turn, and responds to the requests in order. Returns a future for
     /// the responses that have to wait for the disk, other replicas or the pool, and for those behind them; `None` when all responses are in the
     /// outbox.
     ///
@@ -66,9 +66,9 @@ impl<'f> ProduceTurn<'f> {
         if self.requests.is_empty() {
             return Ok(None);
         }
-        if !self.appends.enrolments.is_empty() && !verify_transactions::enrol_at_once(node, &mut self.appends) {
+        if !self.appends.verifications.is_empty() && !verify_transactions::enrol_at_once(node, &mut self.appends) {
             let ProduceTurn { requests, appends } = std::mem::take(self);
-            return Ok(Some(verify_transactions::append_when_enrolled(node, requests, appends)));
+            return Ok(Some(verify_transactions::append_when_verified(node, requests, appends)));
         }
         if self.appends.has_unopened()
             && let Some(reserved) = offload::reserve_or_open(node, &mut self.appends)?

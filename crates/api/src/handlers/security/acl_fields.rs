@@ -1,4 +1,4 @@
-//! Functions that the handlers of access rules (ACLs) share.
+//! Functions that the handlers of ACLs share.
 
 use access::{AclFilter, Operation, PatternFilter, Permission, Resource, ResourceType};
 use wire::messages::delete_acls::DeleteAclsFilter;
@@ -6,13 +6,13 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::call::Call;
 
-/// Apache Kafka's message for changes of access rules on a broker without an authorizer.
+/// Apache Kafka's message for changes of ACLs on a broker without an authorizer.
 pub const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
 /// Kafka's number that stands for every type, operation and permission in filters.
 const ANY: i8 = 1;
 
-/// Checks that there is an authorizer, and that the client may change access rules.
+/// Checks that there is an authorizer, and that the client may change ACLs.
 ///
 /// # Errors
 /// The error for every rule in the request.

@@ -29,7 +29,7 @@ pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _o
         only_new: false,
     };
     let checked = call.authorization().check(Operation::Alter, Resource::CLUSTER);
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     Handled::later(async move {
         let names: Vec<String> = names(&wanted);
         let changes = changes(&wanted);
@@ -50,7 +50,7 @@ pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _o
         };
         let changed: HashSet<&str> =
             results.iter().filter(|(_, error)| error.is_none()).map(|(user, _)| &**user).collect();
-        rights.note_changes(changes.into_iter().filter(|change| changed.contains(&*change.name)));
+        authorization.note_changes(changes.into_iter().filter(|change| changed.contains(&*change.name)));
         move |outbox: &mut Outbox| {
             let results = results.iter().map(|(user, error)| AlterUserScramCredentialsResult {
                 user,

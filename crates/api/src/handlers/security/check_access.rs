@@ -1,4 +1,4 @@
-//! CheckAccess (key 20006, Ottla's own), version 0: what principals may do, and the access rules that decide.
+//! CheckAccess (key 20006, Ottla's own), version 0: what principals may do, and the ACLs that decide.
 
 use access::{Authorizer, Client, Operation, Resource, ResourceType};
 use net::Outbox;

@@ -1,4 +1,4 @@
-//! CreateAcls (key 30), versions 1-3: adds access rules, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
+//! CreateAcls (key 30), versions 1-3: adds ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
 //! (KIP-373).
 
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::acl_fields::check_may_alter;
 use crate::call::{Call, Handled};
 use crate::node::random_id;
 
-/// Adds the access rules, and responds when this node decides by them. Other nodes follow.
+/// Adds the ACLs, and responds when this node decides by them. Other nodes follow.
 pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
     if let Err(error) = check_may_alter(call) {
         let results = request.creations.iter().map(|_| result(Some(&error)));
@@ -25,7 +25,7 @@ pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outb
     let acls: Vec<Result<Acl, KafkaError>> = request.creations.iter().map(|creation| acl(&creation)).collect();
     let valid = acls.iter().flatten().map(|acl| (random_id(&call.node.rng), acl.clone()));
     let intent = Intent::CreateAcls(CreateAcls { acls: valid.collect() });
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     Handled::later(async move {
         let failed = match node.cluster.control.ask(intent).await {
             Ok(Reply::CreateAcls) => None,
@@ -33,7 +33,7 @@ pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outb
             Err(error) => Some(KafkaError::new(error.code(), error.to_string())),
         };
         if failed.is_none() {
-            rights.note_changes(acls.iter().flatten().map(|acl| AuditedChange::of_acl(acl, true)));
+            authorization.note_changes(acls.iter().flatten().map(|acl| AuditedChange::of_acl(acl, true)));
         }
         move |outbox: &mut Outbox| {
             let results = acls.iter().map(|acl| result(acl.as_ref().err().or(failed.as_ref())));
@@ -49,7 +49,7 @@ fn result(error: Option<&KafkaError>) -> AclCreationResult<'_> {
     }
 }
 
-/// Converts an access rule of a request, with the checks and messages of Apache Kafka.
+/// Converts an ACL of a request, with the checks and messages of Apache Kafka.
 fn acl(creation: &AclCreation<'_>) -> Result<Acl, KafkaError> {
     let invalid = |text: String| KafkaError::new(ErrorCode::INVALID_REQUEST, text);
     let unknown = |what: &str, code: i8| invalid(format!("Invalid {what} {}", name_of_other(code)));

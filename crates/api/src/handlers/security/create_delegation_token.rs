@@ -17,10 +17,10 @@ use crate::node::random_id;
 /// Makes a token, and responds when nodes accept it.
 pub fn handle(call: &Call<'_>, request: CreateDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let token = new_token(call, &request);
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     Handled::later(async move {
         let change = token.as_ref().map(|(token, _)| TokenChange::Create(token.clone())).map_err(|code| *code);
-        let created = alter(&node, &rights, change).await.and(token);
+        let created = alter(&node, &authorization, change).await.and(token);
         move |outbox: &mut Outbox| {
             let response = match &created {
                 Ok((token, hmac)) => response(token, hmac),

@@ -1,4 +1,4 @@
-//! DeleteAcls (key 31), versions 1-3: removes access rules, the entries of access control lists (KIP-140). v2 flexible, v3 user
+//! DeleteAcls (key 31), versions 1-3: removes ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user
 //! resources (KIP-373).
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use wire::{ErrorCode, KafkaError};
 use super::acl_fields;
 use crate::call::{Call, Handled};
 
-/// Removes the access rules that match the filters, and responds when this node no longer decides by them. Other nodes follow.
+/// Removes the ACLs that match the filters, and responds when this node no longer decides by them. Other nodes follow.
 pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
     if let Err(error) = acl_fields::check_may_alter(call) {
         let filter_results = request.filters.iter().map(|_| result(Err(&error))).collect();
@@ -26,14 +26,14 @@ pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outb
     let filters: Vec<Result<AclFilter, KafkaError>> =
         request.filters.iter().map(|filter| acl_fields::filter(&filter)).collect();
     let intent = Intent::DeleteAcls(DeleteAcls { filters: filters.iter().flatten().cloned().collect() });
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     Handled::later(async move {
         let deleted = match node.cluster.control.ask(intent).await {
             Ok(Reply::DeleteAcls(deleted)) => Ok(deleted),
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
             Err(error) => Err(KafkaError::new(error.code(), error.to_string())),
         };
-        rights.note_changes(deleted.iter().flatten().flatten().map(|acl| AuditedChange::of_acl(acl, false)));
+        authorization.note_changes(deleted.iter().flatten().flatten().map(|acl| AuditedChange::of_acl(acl, false)));
         move |outbox: &mut Outbox| {
             let mut of_valid = deleted.iter().flatten();
             let mut results = Vec::with_capacity(filters.len());

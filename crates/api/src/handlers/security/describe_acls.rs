@@ -1,4 +1,4 @@
-//! DescribeAcls (key 29), versions 1-3: the access rules, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
+//! DescribeAcls (key 29), versions 1-3: the ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
 //! (KIP-373).
 
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use wire::messages::describe_acls::{AclDescription, DescribeAclsRequest, Describ
 use super::acl_fields;
 use crate::call::{Call, Handled};
 
-/// Responds with the access rules that match the filter, by resource.
+/// Responds with the ACLs that match the filter, by resource.
 pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
     if call.view.authorizer().is_none() {
         let response = DescribeAclsResponse {

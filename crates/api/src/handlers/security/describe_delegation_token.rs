@@ -13,7 +13,7 @@ use wire::messages::describe_delegation_token::{
 use super::token_requests::delegation;
 use crate::call::{Call, Handled};
 
-/// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that access rules show it.
+/// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that ACLs show it.
 /// If the request has `owners`, only tokens that one of them owns, has requested or may renew are returned, as in Apache Kafka.
 pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outbox: &mut Outbox) -> Handled {
     let delegation = match delegation(call) {
@@ -31,11 +31,12 @@ pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outb
     let is_wanted = |token: &DelegationTokenRecord| {
         owners.as_ref().is_none_or(|owners| parties(token).any(|party| owners.contains(party)))
     };
-    let (client, rights) = (call.connection.principal.borrow(), call.authorization());
+    let (client, authorization) = (call.connection.principal.borrow(), call.authorization());
     let is_visible = |token: &DelegationTokenRecord| {
         parties(token).any(|party| party == client.as_str())
-            || rights.may(Operation::Describe, Resource { kind: ResourceType::DelegationToken, name: &token.token_id })
-            || rights.may(Operation::DescribeTokens, Resource { kind: ResourceType::User, name: &token.owner })
+            || authorization
+                .may(Operation::Describe, Resource { kind: ResourceType::DelegationToken, name: &token.token_id })
+            || authorization.may(Operation::DescribeTokens, Resource { kind: ResourceType::User, name: &token.owner })
     };
     let tokens = call.view.image().tokens().iter();
     let shown = tokens.filter(|token| token.expiration_timestamp >= now_ms && is_wanted(token) && is_visible(token));

@@ -11,11 +11,11 @@ use crate::call::{Call, Handled};
 
 /// Ends a token at the request of its owner or of a renewer. A negative time removes it at once.
 pub fn handle(call: &Call<'_>, request: ExpireDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     let period_ms = Some(request.expiry_time_period_ms).filter(|period_ms| *period_ms >= 0);
     let change = moved(call, request.hmac, period_ms.map(|period_ms| node.clock.now_ms().saturating_add(period_ms)));
     Handled::later(async move {
-        let expired = alter(&node, &rights, change).await;
+        let expired = alter(&node, &authorization, change).await;
         move |outbox: &mut Outbox| {
             let response = ExpireDelegationTokenResponse {
                 error_code: expired.err().unwrap_or(ErrorCode::NONE),

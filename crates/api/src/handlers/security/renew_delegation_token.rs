@@ -12,11 +12,11 @@ use crate::call::{Call, Handled};
 /// Renews a token at the request of its owner or of a renewer. As in Apache Kafka, no token is renewed for more than
 /// `delegation.token.expiry.time.ms` at once.
 pub fn handle(call: &Call<'_>, request: RenewDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
-    let (responder, node, rights) = (call.responder(), Arc::clone(call.node), call.authorization());
+    let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     let period_ms = period_ms(request.renew_period_ms, node.config.tokens.expiry_ms);
     let change = moved(call, request.hmac, Some(node.clock.now_ms().saturating_add(period_ms)));
     Handled::later(async move {
-        let renewed = alter(&node, &rights, change).await;
+        let renewed = alter(&node, &authorization, change).await;
         move |outbox: &mut Outbox| {
             let response = RenewDelegationTokenResponse {
                 error_code: renewed.err().unwrap_or(ErrorCode::NONE),

@@ -35,7 +35,7 @@ pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<TokenCh
 /// token ends, in milliseconds since 1970.
 pub async fn alter(
     node: &Node,
-    rights: &ClientAuthorization,
+    authorization: &ClientAuthorization,
     change: Result<TokenChange, ErrorCode>,
 ) -> Result<i64, ErrorCode> {
     let change = change?;
@@ -52,9 +52,11 @@ pub async fn alter(
     };
     let token = Resource { kind: ResourceType::DelegationToken, name: id.as_deref().unwrap_or_default() };
     match altered {
-        Ok(_) if operation == Operation::Create => rights.note(operation, token, true, "made by the client"),
-        Ok(_) => rights.note(operation, token, true, "the client is the owner or a renewer"),
-        Err(code @ ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH) => rights.note(operation, token, false, code.message()),
+        Ok(_) if operation == Operation::Create => authorization.note(operation, token, true, "made by the client"),
+        Ok(_) => authorization.note(operation, token, true, "the client is the owner or a renewer"),
+        Err(code @ ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH) => {
+            authorization.note(operation, token, false, code.message())
+        }
         Err(_) => {}
     }
     altered

@@ -19,7 +19,7 @@ const STRICT_FROM: i16 = 3;
 
 /// Adds partitions to the requested topics, and responds when the logs of the new partitions are open.
 pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &mut Outbox) -> Handled {
-    let (rights, mut refused) = (call.authorization(), Vec::new());
+    let (authorization, mut refused) = (call.authorization(), Vec::new());
     let mut topics = Vec::new();
     let mutations = call.mutations(STRICT_FROM);
     let added = |topic: &CreatePartitionsTopic<'_>| {
@@ -27,7 +27,7 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
         usize::try_from(topic.count).unwrap_or(0).saturating_sub(present)
     };
     let check = |topic: &CreatePartitionsTopic<'_>| {
-        rights.check(Operation::Alter, Resource::topic(topic.name))?;
+        authorization.check(Operation::Alter, Resource::topic(topic.name))?;
         if request.validate_only { Ok(()) } else { mutations.spend(added(topic)) }
     };
     for topic in &request.topics {

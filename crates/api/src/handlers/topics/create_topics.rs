@@ -28,11 +28,11 @@ const STRICT_FROM: i16 = 6;
 
 /// Creates the requested topics, and responds when their logs are open.
 pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| new_topic(call.node, &topic));
     let mutations = mutations(call, &request);
     let check = |topic: &NewTopic| {
-        if rights.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
+        if authorization.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
             return Err(KafkaError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."));
         }
         if request.validate_only { Ok(()) } else { mutations.spend(partitions(topic, call.node)) }
@@ -55,7 +55,7 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
             let layers = Layers::new(&node.config, view.image());
             let mut answers: Vec<TopicResult<'_>> = match &results {
                 Ok(results) => {
-                    let answer = |creation| TopicResult::new(creation, &layers, &rights, responder.version());
+                    let answer = |creation| TopicResult::new(creation, &layers, &authorization, responder.version());
                     results.iter().map(answer).collect()
                 }
                 Err(error) => {
@@ -117,11 +117,11 @@ impl<'r> TopicResult<'r> {
     fn new(
         creation: &'r TopicCreation,
         layers: &Layers<'r>,
-        rights: &ClientAuthorization,
+        authorization: &ClientAuthorization,
         version: i16,
     ) -> TopicResult<'r> {
         let described = |created: &'r CreatedTopic| {
-            let may_read = rights.may(Operation::DescribeConfigs, Resource::topic(&creation.name));
+            let may_read = authorization.may(Operation::DescribeConfigs, Resource::topic(&creation.name));
             let configs = (version >= CONFIGS_FROM && may_read).then(|| layers.new_topic(&created.configs));
             (created, configs)
         };

@@ -33,7 +33,8 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     }
     let (selectors, mut refused) = check(call, selectors);
     let selectors = within_quota(call, selectors, &mut refused);
-    let (node, rights, client) = (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
+    let (node, authorization, client) =
+        (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
     Handled::later(async move {
         let mut answers: Vec<TopicResult> =
             match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone() }).await {
@@ -45,7 +46,7 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
         for (topic, id) in deleted.clone() {
             tracing::info!(topic, %id, principal = ?client.principal.as_str(), host = %client.address, "deleted a topic");
         }
-        rights.note_changes(deleted.map(|(name, _)| AuditedChange::of_deleted_topic(name)));
+        authorization.note_changes(deleted.map(|(name, _)| AuditedChange::of_deleted_topic(name)));
         answers.extend(refused);
         move |outbox: &mut Outbox| respond(responder, &answers, outbox)
     })
@@ -73,24 +74,27 @@ impl TopicResult {
 /// Returns the topics that the client may delete, and answers for the others. They don't tell a client that may not describe a topic
 /// that it exists.
 fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>, Vec<TopicResult>) {
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let image = call.view.image();
     let (mut allowed, mut refused) = (Vec::new(), Vec::new());
     for selector in selectors {
         let found = find(image, &selector);
         let name = selector.name.as_deref().or(found.map(|topic| &*topic.name));
-        let checked = name.map(|name| (name, rights.check_topic_or_cluster(Operation::Delete, name)));
+        let checked = name.map(|name| (name, authorization.check_topic_or_cluster(Operation::Delete, name)));
         let code = match checked {
             Some((_, Ok(()))) => None,
             // Invalid, and refused by the controller.
             None if selector.id == Uuid::ZERO => None,
             None => Some(ErrorCode::UNKNOWN_TOPIC_ID),
-            Some((name, Err(_))) if found.is_none() && rights.may(Operation::Describe, Resource::topic(name)) => {
+            Some((name, Err(_)))
+                if found.is_none() && authorization.may(Operation::Describe, Resource::topic(name)) =>
+            {
                 Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
             }
             Some((_, Err(code))) => Some(code),
         };
-        let known = name.filter(|name| rights.may(Operation::Describe, Resource::topic(name))).map(str::to_owned);
+        let known =
+            name.filter(|name| authorization.may(Operation::Describe, Resource::topic(name))).map(str::to_owned);
         match code {
             None => allowed.push(selector),
             Some(code) => {

@@ -33,11 +33,11 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
     // At least one partition, so that the client makes progress.
     let partitions_left = request.response_partition_limit.clamp(1, PAGE_MAX);
     let cluster = ListenerView::new(call.view, call.node, call.connection.listener);
-    let rights = call.authorization();
-    let mut page = Page { cluster, rights: &rights, topics: Vec::new(), partitions_left, next: None };
+    let authorization = call.authorization();
+    let mut page = Page { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
     let mut names = names(image, &request);
     names.retain(|name| *name >= start.0);
-    let refused = refuse(&mut names, &rights, request.topics.is_empty());
+    let refused = refuse(&mut names, &authorization, request.topics.is_empty());
     for name in names {
         let first = if name == start.0 { start.1 } else { 0 };
         if !page.add(name, first) {
@@ -77,16 +77,16 @@ fn names<'n>(image: &'n Arc<Image>, request: &DescribeTopicPartitionsRequest<'n>
 /// Removes the topics from `names` that the client may not describe. Returns errors for them if the client has named them.
 fn refuse<'n>(
     names: &mut Vec<&'n str>,
-    rights: &ClientAuthorization,
+    authorization: &ClientAuthorization,
     are_all: bool,
 ) -> Vec<DescribeTopicPartitionsResponseTopic<'n>> {
     let mut refused = Vec::new();
     names.retain(|name| {
         let topic = Resource::topic(name);
         if are_all {
-            return rights.may(Operation::Describe, topic);
+            return authorization.may(Operation::Describe, topic);
         }
-        let checked = rights.check(Operation::Describe, topic);
+        let checked = authorization.check(Operation::Describe, topic);
         refused.extend(checked.err().map(|error| failed(name, error)));
         checked.is_ok()
     });
@@ -96,7 +96,7 @@ fn refuse<'n>(
 /// The content of one DescribeTopicPartitions response.
 struct Page<'i> {
     cluster: ListenerView<'i>,
-    rights: &'i ClientAuthorization,
+    authorization: &'i ClientAuthorization,
     topics: Vec<DescribeTopicPartitionsResponseTopic<'i>>,
     /// The number of partitions that the DescribeTopicPartitions response still has room for.
     partitions_left: i32,
@@ -126,7 +126,7 @@ impl<'i> Page<'i> {
     }
 
     fn operations(&self, name: &str) -> i32 {
-        self.rights.operations(true, Resource::topic(name))
+        self.authorization.operations(true, Resource::topic(name))
     }
 
     fn unknown(&self, name: &'i str) -> DescribeTopicPartitionsResponseTopic<'i> {

@@ -22,9 +22,9 @@ const FENCED_FROM: i16 = 2;
 /// Adds the partition of `__consumer_offsets` that stores the group to the transaction. Creates that topic first, if
 /// it is missing.
 pub fn handle(call: &Call<'_>, request: AddOffsetsToTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
-    let checked = rights.check(Operation::Write, Resource::transactional_id(request.transactional_id));
-    let checked = checked.and_then(|()| rights.check(Operation::Read, Resource::group(request.group_id)));
+    let authorization = call.authorization();
+    let checked = authorization.check(Operation::Write, Resource::transactional_id(request.transactional_id));
+    let checked = checked.and_then(|()| authorization.check(Operation::Read, Resource::group(request.group_id)));
     let is_named = if request.transactional_id.is_empty() { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) };
     if let Err(error_code) = checked.and(is_named) {
         call.respond(outbox, &AddOffsetsToTxnResponse { error_code, ..Default::default() });

@@ -34,7 +34,7 @@ struct PartitionsToAdd {
     verify_only: bool,
     partitions: TransactionPartitions,
     /// The rights of the client. A broker has checked those of its client before.
-    rights: ClientAuthorization,
+    authorization: ClientAuthorization,
 }
 
 /// The result of each partition, by topic.
@@ -42,8 +42,8 @@ type Results = Vec<(Arc<str>, Vec<(i32, ErrorCode)>)>;
 
 /// Adds partitions to transactions, and responds when that is safe.
 pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let (is_of_broker, rights) = (call.version() >= OF_BROKERS_FROM, call.authorization());
-    if is_of_broker && let Err(error_code) = rights.check(Operation::ClusterAction, Resource::CLUSTER) {
+    let (is_of_broker, authorization) = (call.version() >= OF_BROKERS_FROM, call.authorization());
+    if is_of_broker && let Err(error_code) = authorization.check(Operation::ClusterAction, Resource::CLUSTER) {
         call.respond(outbox, &AddPartitionsToTxnResponse { error_code, ..Default::default() });
         return Handled::Done;
     }
@@ -59,7 +59,7 @@ pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &
                 producer: identity(of.producer_id, of.producer_epoch),
                 verify_only: of.verify_only,
                 partitions: partitions(&of.topics),
-                rights: ClientAuthorization::default(),
+                authorization: ClientAuthorization::default(),
             })
             .collect(),
         false => vec![PartitionsToAdd {
@@ -67,7 +67,7 @@ pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &
             producer: identity(request.v3_and_below_producer_id, request.v3_and_below_producer_epoch),
             verify_only: false,
             partitions: partitions(&request.v3_and_below_topics),
-            rights,
+            authorization,
         }],
     };
     let (node, responder) = (Arc::clone(call.node), call.responder());
@@ -126,7 +126,7 @@ fn topic_results(results: &Results) -> Array<'_, AddPartitionsToTxnTopicResult<'
 impl PartitionsToAdd {
     async fn run(&self, node: &Node, is_of_broker: bool, version: i16) -> Results {
         let id = &self.transactional_id;
-        if let Err(code) = self.rights.check(Operation::Write, Resource::transactional_id(id)) {
+        if let Err(code) = self.authorization.check(Operation::Write, Resource::transactional_id(id)) {
             return self.results(|_, _| code);
         }
         if id.is_empty() {
@@ -159,7 +159,8 @@ impl PartitionsToAdd {
     /// Returns the topics that the client may not write to. No client writes to internal topics in transactions.
     fn refused_topics(&self) -> HashSet<&str> {
         let topics = self.partitions.keys().map(|topic| &**topic);
-        let may = |topic| !is_internal(topic) && self.rights.check(Operation::Write, Resource::topic(topic)).is_ok();
+        let may =
+            |topic| !is_internal(topic) && self.authorization.check(Operation::Write, Resource::topic(topic)).is_ok();
         topics.filter(|topic| !may(topic)).collect()
     }
 

@@ -13,16 +13,16 @@ use crate::handlers::groups;
 
 /// Responds with the state of each requested transactional id.
 pub fn handle(call: &Call<'_>, request: DescribeTransactionsRequest<'_>, outbox: &mut Outbox) -> Handled {
-    let rights = call.authorization();
+    let authorization = call.authorization();
     let query = |id: &str| {
-        rights.check(Operation::Describe, Resource::transactional_id(id))?;
+        authorization.check(Operation::Describe, Resource::transactional_id(id))?;
         if id.is_empty() {
             return Err(ErrorCode::INVALID_REQUEST);
         }
         call.node.coordinators.transactions.shard_of(id)?.read(|state| {
             let mut found = state.get(id).cloned();
             if let Some(found) = &mut found {
-                found.partitions.retain(|topic, _| rights.may(Operation::Describe, Resource::topic(topic)));
+                found.partitions.retain(|topic, _| authorization.may(Operation::Describe, Resource::topic(topic)));
             }
             found
         })

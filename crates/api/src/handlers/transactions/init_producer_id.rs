@@ -55,11 +55,11 @@ pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut 
 
 /// Checks that the client may write with the transactional id. Without one, it needs the right to write to at least one topic, or
 /// IDEMPOTENT_WRITE, which clusters had before.
-fn check(rights: &ClientAuthorization, transactional_id: Option<&str>) -> Result<(), ErrorCode> {
+fn check(authorization: &ClientAuthorization, transactional_id: Option<&str>) -> Result<(), ErrorCode> {
     match transactional_id {
-        Some(id) => rights.check(Operation::Write, Resource::transactional_id(id)),
-        None if rights.may_any(Operation::Write, ResourceType::Topic) => Ok(()),
-        None => rights.check(Operation::IdempotentWrite, Resource::CLUSTER),
+        Some(id) => authorization.check(Operation::Write, Resource::transactional_id(id)),
+        None if authorization.may_any(Operation::Write, ResourceType::Topic) => Ok(()),
+        None => authorization.check(Operation::IdempotentWrite, Resource::CLUSTER),
     }
 }
 

@@ -34,10 +34,11 @@ pub fn handle(call: &Call<'_>, request: ListTransactionsRequest<'_>, outbox: &mu
     let now = Now { wall: Timestamp(call.node.clock.now_ms()), monotonic: call.node.clock.monotonic() };
     let shards = call.node.coordinators.transactions.shards();
     let results = shards.iter().map(|shard| shard.read(|state| state.list(&filter, now))).collect();
-    let rights = call.authorization();
+    let authorization = call.authorization();
     groups::respond_all(call, outbox, results, move |responder, results, outbox| {
         let error_code = results.iter().find_map(|result| result.as_ref().err().copied()).unwrap_or(ErrorCode::NONE);
-        let is_seen = |of: &&ListedTransaction| rights.may(Operation::Describe, Resource::transactional_id(&of.id));
+        let is_seen =
+            |of: &&ListedTransaction| authorization.may(Operation::Describe, Resource::transactional_id(&of.id));
         let listed = results.iter().flatten().flatten().filter(|_| error_code.is_none()).filter(is_seen);
         let response = ListTransactionsResponse {
             error_code,

@@ -33,12 +33,12 @@ type Results = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
 /// Stores the offsets until the transaction ends, and responds when that is safe.
 pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    let (version, rights) = (call.version(), call.authorization());
+    let (version, authorization) = (call.version(), call.authorization());
     // The coordinator of the transaction may be another broker, and the received request is gone until it answers.
     let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
     request.encode(&mut Writer::new(&mut bytes, &mut cuts), version);
     Handled::later(async move {
-        let results = commit(&node, &bytes, version, &rights).await;
+        let results = commit(&node, &bytes, version, &authorization).await;
         move |outbox: &mut Outbox| {
             let topics = results.iter().map(|(name, partitions)| TxnOffsetCommitResponseTopic {
                 name,
@@ -55,11 +55,11 @@ pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mu
     })
 }
 
-async fn commit(node: &Node, bytes: &[u8], version: i16, rights: &ClientAuthorization) -> Results {
+async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientAuthorization) -> Results {
     let request: TxnOffsetCommitRequest<'_> =
         wire::decode_body(Reader::new(bytes), version).expect("the request was decoded before");
     let view = node.view().clone();
-    let refused = check(&request, rights);
+    let refused = check(&request, authorization);
     let missing = |topic: &str, index: i32| {
         let exists = view.image().topic(topic).is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
         let missing = (!exists).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
@@ -100,10 +100,10 @@ async fn commit(node: &Node, bytes: &[u8], version: i16, rights: &ClientAuthoriz
 }
 
 /// Returns the error of each topic whose offsets the client may not commit.
-fn check<'r>(request: &TxnOffsetCommitRequest<'r>, rights: &ClientAuthorization) -> HashMap<&'r str, ErrorCode> {
-    let checked = rights.check(Operation::Write, Resource::transactional_id(request.transactional_id));
-    let checked = checked.and_then(|()| rights.check(Operation::Read, Resource::group(request.group_id)));
-    let check = |name| checked.and_then(|()| rights.check(Operation::Read, Resource::topic(name)));
+fn check<'r>(request: &TxnOffsetCommitRequest<'r>, authorization: &ClientAuthorization) -> HashMap<&'r str, ErrorCode> {
+    let checked = authorization.check(Operation::Write, Resource::transactional_id(request.transactional_id));
+    let checked = checked.and_then(|()| authorization.check(Operation::Read, Resource::group(request.group_id)));
+    let check = |name| checked.and_then(|()| authorization.check(Operation::Read, Resource::topic(name)));
     request.topics.iter().filter_map(|topic| Some((topic.name, check(topic.name).err()?))).collect()
 }
 
@@ -139,13 +139,13 @@ async fn enrol(
     let Some(enrolment) = begun.map_err(|_| ErrorCode::INVALID_PRODUCER_EPOCH)? else { return Ok(()) };
     let topic = view.topic(OFFSETS_TOPIC).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let (topic, partition) = (Arc::clone(&topic.name), Arc::clone(partition));
-    let enrolling = Verification {
+    let verification = Verification {
         transactional_id: request.transactional_id.into(),
         producer,
         adds: version >= ADDS_FROM,
         partitions: vec![PartitionToVerify { topic, partition, enrolment }],
     };
-    let answers = node.coordinators.transactions.enrol(&enrolling).await;
+    let answers = node.coordinators.transactions.enrol(&verification).await;
     answers.into_iter().collect::<Result<(), _>>().map_err(|code| match code {
         // Producers retry after this code without looking for another coordinator.
         ErrorCode::NETWORK_EXCEPTION | ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {

@@ -27,13 +27,13 @@ type Results = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>>;
 /// Writes the markers, and responds when they are safe. The sender needs the rights of a node or of somebody who alters the cluster.
 pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let (node, now, responder) = (call.node, Timestamp(call.node.clock.now_ms()), call.responder());
-    let rights = call.authorization();
-    let checked = match rights.may(Operation::Alter, Resource::CLUSTER) {
+    let authorization = call.authorization();
+    let checked = match authorization.may(Operation::Alter, Resource::CLUSTER) {
         true => Ok(()),
-        false => rights.check(Operation::ClusterAction, Resource::CLUSTER),
+        false => authorization.check(Operation::ClusterAction, Resource::CLUSTER),
     };
-    if !is_from_coordinator(call, &rights) {
-        note_topics(&rights, &request);
+    if !is_from_coordinator(call, &authorization) {
+        note_topics(&authorization, &request);
     }
     let mut written = Vec::new();
     for marker in &request.markers {
@@ -69,18 +69,18 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
 
 /// Returns whether a coordinator has sent the request. Its client id counts only if the sender may be a node, because an administrator
 /// could choose the same one to stay out of the audit log.
-fn is_from_coordinator(call: &Call<'_>, rights: &ClientAuthorization) -> bool {
+fn is_from_coordinator(call: &Call<'_>, authorization: &ClientAuthorization) -> bool {
     (call.client_id.starts_with(COORDINATORS.0) || call.client_id.ends_with(COORDINATORS.1))
-        && rights.may(Operation::ClusterAction, Resource::CLUSTER)
+        && authorization.may(Operation::ClusterAction, Resource::CLUSTER)
         && !call.connection.is_other_user(call.node)
 }
 
 /// Writes to the audit log in which topics an administrator ends transactions. A hanging one can't be ended otherwise (KIP-664).
-fn note_topics(rights: &ClientAuthorization, request: &WriteTxnMarkersRequest<'_>) {
-    if rights.may(Operation::Alter, Resource::CLUSTER) {
+fn note_topics(authorization: &ClientAuthorization, request: &WriteTxnMarkersRequest<'_>) {
+    if authorization.may(Operation::Alter, Resource::CLUSTER) {
         let topics: BTreeSet<&str> = request.markers.iter().flat_map(|marker| marker.topics).map(|t| t.name).collect();
         for topic in topics {
-            let _ = rights.check_topic_or_cluster(Operation::Alter, topic);
+            let _ = authorization.check_topic_or_cluster(Operation::Alter, topic);
         }
     }
 }

@@ -198,8 +198,8 @@ fn stored_roster(search: &ClusterSearch<'_>, directory: Uuid) -> Option<Roster> 
 
 /// Returns whether the files of the node name other nodes of its cluster.
 fn knows_others(search: &ClusterSearch<'_>, roster: &Roster) -> bool {
-    let way_back = outdated_marker::path(&search.config.metadata_dir);
-    roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&way_back).unwrap_or(true)
+    let marker = outdated_marker::path(&search.config.metadata_dir);
+    roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&marker).unwrap_or(true)
 }
 
 /// Checks whether the named nodes belong to the cluster of this one, and whether they and this one would decide apart.

@@ -1,6 +1,6 @@
 //! Writes the audit log to a topic: to a partition that this node leads, or to one of another broker.
 //!
-//! No line results from this. Writes that access rules allow are not in the audit log. A leader that refuses another node notes that in a
+//! No line results from this. Writes that ACLs allow are not in the audit log. A leader that refuses another node notes that in a
 //! partition of its own.
 
 use std::io;

@@ -1,4 +1,4 @@
-//! The things that the life of this node's broker depends on, and its end.
+//! The things that the lifecycle of this node's broker depends on, and its end.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use tokio::sync::watch;
 use crate::peers::reports::alter_partition::LedPartitions;
 use crate::peers::reports::replica_dirs::ReplicaDirs;
 
-/// The end of a broker's life.
+/// The end of a broker's lifecycle.
 pub type LifecycleEnd = End;
 
-/// The things that the life of a broker depends on.
+/// The things that the lifecycle of a broker depends on.
 pub struct BrokerLifecycle {
     /// The registration, without the fields that each attempt sets itself.
     pub registration: RegisterBroker,

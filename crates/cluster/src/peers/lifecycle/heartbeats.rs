@@ -34,35 +34,35 @@ struct HeartbeatResult {
 }
 
 /// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the broker.
-pub async fn live(peers: &Peers, mut living: BrokerLifecycle) -> LifecycleEnd {
-    let (id, incarnation) = (living.registration.id, living.registration.incarnation);
-    let previous_epoch = living.registration.previous_epoch;
-    let mut life = Life::new(id, incarnation, previous_epoch, living.timing, living.clock.monotonic());
-    let dirs = Arc::clone(&living.replicas.dirs);
+pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> LifecycleEnd {
+    let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
+    let previous_epoch = lifecycle.registration.previous_epoch;
+    let mut manager = Life::new(id, incarnation, previous_epoch, lifecycle.timing, lifecycle.clock.monotonic());
+    let dirs = Arc::clone(&lifecycle.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
     peers.0.lease.end();
     // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
     let mut is_behind = false;
     loop {
-        life.applied(&living.images.borrow_and_update());
-        if *living.logs_open.borrow_and_update() {
-            life.logs_opened();
-            life.directories_cordoned(dirs.cordoned_ids());
+        manager.applied(&lifecycle.images.borrow_and_update());
+        if *lifecycle.logs_open.borrow_and_update() {
+            manager.logs_opened();
+            manager.directories_cordoned(dirs.cordoned_ids());
         }
-        dirs.failed_ids().into_iter().for_each(|id| life.directory_failed(id));
-        peers.0.fenced_from.store(life.fenced_from().as_millis() as u64, Ordering::Relaxed);
-        let now = living.clock.monotonic();
+        dirs.failed_ids().into_iter().for_each(|id| manager.directory_failed(id));
+        peers.0.fenced_from.store(manager.fenced_from().as_millis() as u64, Ordering::Relaxed);
+        let now = lifecycle.clock.monotonic();
         if *stopping.borrow_and_update() {
-            life.stop(now);
+            manager.stop(now);
         }
-        let answer = match life.next(now) {
-            Action::Register(attempt) => register(peers, &living.registration, attempt).await,
+        let answer = match manager.next(now) {
+            Action::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
             Action::Heartbeat(heartbeat) => {
                 active.mark_unchanged();
-                let beat = beat(peers, &living.registration, heartbeat).await;
-                let (interval, lease) = interval_and_lease(peers, &living);
-                life.set_heartbeat_interval(interval);
+                let beat = beat(peers, &lifecycle.registration, heartbeat).await;
+                let (interval, lease) = interval_and_lease(peers, &lifecycle);
+                manager.set_heartbeat_interval(interval);
                 if beat.renews_lease {
                     peers.0.lease.renew(now + lease)
                 } else {
@@ -76,8 +76,8 @@ pub async fn live(peers: &Peers, mut living: BrokerLifecycle) -> LifecycleEnd {
             Action::Wait(until) => {
                 let needs_lease = tokio::select! {
                     () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
-                    _ = living.images.changed() => is_behind,
-                    Ok(()) = living.logs_open.changed() => false,
+                    _ = lifecycle.images.changed() => is_behind,
+                    Ok(()) = lifecycle.logs_open.changed() => false,
                     Ok(()) = stopping.changed() => false,
                     Ok(()) = active.changed() => true,
                     () = closed(connection.as_deref()) => true,
@@ -86,12 +86,12 @@ pub async fn live(peers: &Peers, mut living: BrokerLifecycle) -> LifecycleEnd {
                 if needs_lease {
                     connection = None;
                     peers.0.lease.end();
-                    life.hurry(living.clock.monotonic());
+                    manager.hurry(lifecycle.clock.monotonic());
                 }
                 continue;
             }
         };
-        life.received(answer, living.clock.monotonic());
+        manager.received(answer, lifecycle.clock.monotonic());
     }
 }
 
@@ -104,12 +104,12 @@ async fn closed(connection: Option<&Connection>) {
 }
 
 /// Returns the time between two heartbeats to the active controller, and the duration of the lease that each one gives.
-fn interval_and_lease(peers: &Peers, living: &BrokerLifecycle) -> (Duration, Duration) {
+fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycle) -> (Duration, Duration) {
     let active = peers.0.active.borrow().as_ref().map(|active| active.node);
-    let is_quick = active.is_some_and(|node| living.images.borrow().is_self_healing(node));
+    let is_quick = active.is_some_and(|node| lifecycle.images.borrow().is_self_healing(node));
     match peers.0.suspects_silent && is_quick {
-        true => (living.timing.heartbeat_interval.min(QUICK_INTERVAL), QUICK_LEASE),
-        false => (living.timing.heartbeat_interval, living.timing.session_timeout),
+        true => (lifecycle.timing.heartbeat_interval.min(QUICK_INTERVAL), QUICK_LEASE),
+        false => (lifecycle.timing.heartbeat_interval, lifecycle.timing.session_timeout),
     }
 }
 

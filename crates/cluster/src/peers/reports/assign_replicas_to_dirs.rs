@@ -26,10 +26,10 @@ impl Peers {
     /// # Errors
     /// The operating system refuses the thread.
     pub fn start_reports(&self) -> io::Result<()> {
-        // The thread has taken the things of the broker's life if it runs. It then reports by itself.
-        let living = self.0.living.lock().unwrap_or_else(PoisonError::into_inner);
-        let replicas = living.as_ref().map(|living| living.replicas.clone());
-        drop(living);
+        // The thread has taken the things of the broker's lifecycle if it runs. It then reports by itself.
+        let lifecycle = self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner);
+        let replicas = lifecycle.as_ref().map(|lifecycle| lifecycle.replicas.clone());
+        drop(lifecycle);
         let has_others = |replicas: &ReplicaDirs| replicas.published.load().image().brokers().nth(1).is_some();
         match replicas {
             Some(replicas) if has_others(&replicas) || !replicas.unreported(self.0.node).is_empty() => self.start(),

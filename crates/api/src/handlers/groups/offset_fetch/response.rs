@@ -76,8 +76,8 @@ impl RequestedTopic {
     }
 
     /// Checks that the client may describe the topic.
-    pub fn checked(self, rights: &ClientAuthorization) -> RequestedTopic {
-        let check = || rights.check(Operation::Describe, Resource::topic(&self.name)).err();
+    pub fn checked(self, authorization: &ClientAuthorization) -> RequestedTopic {
+        let check = || authorization.check(Operation::Describe, Resource::topic(&self.name)).err();
         RequestedTopic { error: self.error.or_else(check), ..self }
     }
 }

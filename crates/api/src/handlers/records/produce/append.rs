@@ -1,4 +1,4 @@
-//! Appends the batches from the Produce requests of a turn (one read from a connection), partition by partition: the third step
+//! Appends the batches from the Produce requests of a turn, partition by partition: the third step
 //! of Produce.
 
 use std::collections::HashMap;
@@ -16,11 +16,11 @@ use super::decompress::{self, DecompressionWork};
 use super::pending_verifications::TurnVerifications;
 use super::required_acks::RequiredAcks;
 
-/// The number of partitions in a turn (one read from a connection) up to which a linear search finds the batches of a partition.
+/// The number of partitions in a turn up to which a linear search finds the batches of a partition.
 /// With more partitions a map is used.
 const LINEAR_SEARCH_MAX: usize = 8;
 
-/// The batches from the Produce requests of one turn (one read from a connection), grouped by partition, to be appended together.
+/// The batches from the Produce requests of one turn, grouped by partition, to be appended together.
 #[derive(Default)]
 pub struct TurnAppends<'f> {
     partitions: SmallVec<[PartitionBatches<'f>; 1]>,
@@ -29,16 +29,16 @@ pub struct TurnAppends<'f> {
     indexes: HashMap<usize, usize>,
     /// The limit on the work for finding the invalid records in rejected batches.
     pub faults: FaultBudget,
-    /// The work of decompressing batches that the event loop has already done in this turn (one read from a connection). Beyond a
+    /// The work of decompressing batches that the event loop has already done in this turn. Beyond a
     /// limit, threads of the pool decompress the batches.
     loop_work: DecompressionWork,
     /// The batches that still have to be decompressed and checked before the append, in order.
-    unopened: Vec<(BatchPosition, Rules)>,
+    unread: Vec<(BatchPosition, Rules)>,
     /// The batches whose producers have to ask before they begin a transaction.
-    pub enrolments: TurnVerifications,
+    pub verifications: TurnVerifications,
 }
 
-/// The batches for one partition from all Produce requests of one turn (one read from a connection).
+/// The batches for one partition from all Produce requests of one turn.
 struct PartitionBatches<'f> {
     partition: Arc<Partition>,
     /// The time at which the batches are appended, in milliseconds since 1970.
@@ -90,14 +90,14 @@ impl<'f> TurnAppends<'f> {
         batches.push(batch);
         let position = BatchPosition { append, batch: batches.len() - 1, append_time };
         if !is_ready {
-            self.unopened.push((position, rules.clone()));
+            self.unread.push((position, rules.clone()));
         }
         Ok(position)
     }
 
     /// Returns whether batches have to be decompressed and checked before [`TurnAppends::append_all`].
     pub fn has_unopened(&self) -> bool {
-        !self.unopened.is_empty()
+        !self.unread.is_empty()
     }
 
     /// Returns whether any batch that waits to be decompressed must then be compressed with another codec.
@@ -106,14 +106,14 @@ impl<'f> TurnAppends<'f> {
             let batch = &self.partitions[position.append].batches[position.batch];
             batch.header().attributes.compression().is_ok_and(|codec| rules.recompresses(codec))
         };
-        self.unopened.iter().any(gets_other_codec)
+        self.unread.iter().any(gets_other_codec)
     }
 
     /// Copies the batches out of the received requests, so that they stay valid when the requests are gone.
     pub fn into_owned(self) -> TurnAppends<'static> {
         let partitions = self.partitions.into_iter().map(PartitionBatches::into_owned).collect();
-        let TurnAppends { indexes, faults, loop_work, unopened, enrolments, .. } = self;
-        TurnAppends { partitions, indexes, faults, loop_work, unopened, enrolments }
+        let TurnAppends { indexes, faults, loop_work, unread, verifications, .. } = self;
+        TurnAppends { partitions, indexes, faults, loop_work, unread, verifications }
     }
 
     /// Returns the size of all batches that are to be appended together, in bytes.
@@ -125,7 +125,7 @@ impl<'f> TurnAppends<'f> {
     /// uncompressed records in all. Stops and returns `false` as soon as `is_wanted` returns `false`.
     pub fn open_all(&mut self, max_bytes: usize, is_wanted: impl Fn() -> bool) -> bool {
         let mut bytes_left = max_bytes;
-        for (position, rules) in self.unopened.drain(..) {
+        for (position, rules) in self.unread.drain(..) {
             if !is_wanted() {
                 return false;
             }
@@ -152,7 +152,7 @@ impl<'f> TurnAppends<'f> {
         }
     }
 
-    /// Returns the index of `partition` among the partitions that get batches in this turn (one read from a connection). Adds the
+    /// Returns the index of `partition` among the partitions that get batches in this turn. Adds the
     /// partition if it is new.
     fn index_of(&mut self, partition: &Arc<Partition>, now: Timestamp) -> usize {
         // The latest partition first, because a producer often sends several batches for one partition.

@@ -26,7 +26,7 @@ use crate::node::Node;
 /// The first version of Produce that names topics by id.
 const TOPIC_IDS_FROM: i16 = 13;
 
-/// The facts about a turn (one read from a connection) and its connection on which the checks of produced batches depend.
+/// The facts about a turn and its connection on which the checks of produced batches depend.
 pub struct BatchContext<'t> {
     /// The state that all handlers share.
     pub node: &'t Node,
@@ -34,13 +34,13 @@ pub struct BatchContext<'t> {
     pub view: &'t View,
     /// The index of the connection's listener. A response may contain addresses of that listener.
     pub listener: usize,
-    /// The time at which the turn (one read from a connection) began, in milliseconds since 1970.
+    /// The time at which the turn began, in milliseconds since 1970.
     pub now: Timestamp,
     /// `true` when the client's software is known to write the correct largest timestamp to the header of each batch, so that the
     /// broker need not read the records to find it.
     pub has_right_headers: bool,
     /// The rights of the client that has sent the request.
-    pub rights: ClientAuthorization,
+    pub authorization: ClientAuthorization,
     /// The limits of the client; `None` without limits.
     pub limits: Option<Arc<ClientLimits>>,
 }
@@ -54,12 +54,12 @@ pub fn request<'f>(
 ) -> Result<TurnRequest<'f>, DecodeError> {
     let version = header.api_version;
     let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
-    let transaction = transactional::check(&request, &context.rights);
+    let transaction = transactional::check(&request, &context.authorization);
     let fields = RequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
     let topics = request.topic_data.iter().map(|data| {
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
-        let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.rights));
+        let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
         let partitions = data.partition_data.iter().map(|data| {
             let gathered = gather(context, &fields, &topic, &data, appends);
             let batch = gathered.map_or_else(BatchState::Refused, BatchState::Gathered);
@@ -97,7 +97,7 @@ fn gather<'f>(
     let position = appends.add(partition, batch, &rules)?;
     if let Some(enrolment) = enrolment {
         let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
-        appends.enrolments.add(producer, &header, (topic, partition), enrolment, position);
+        appends.verifications.add(producer, &header, (topic, partition), enrolment, position);
     }
     Ok(position)
 }
@@ -144,9 +144,10 @@ fn check_acks(acks: i16) -> Result<(), KafkaError> {
 fn check_writable<'v>(
     topic: &'v HostedTopic,
     client_id: Option<Text<'_>>,
-    rights: &ClientAuthorization,
+    authorization: &ClientAuthorization,
 ) -> Result<&'v HostedTopic, KafkaError> {
-    let is_admin = || client_id == Some("__admin_client".into()) && rights.may(Operation::Alter, Resource::CLUSTER);
+    let is_admin =
+        || client_id == Some("__admin_client".into()) && authorization.may(Operation::Alter, Resource::CLUSTER);
     match is_internal(&topic.name) && !is_admin() {
         true => Err(KafkaError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, "clients cannot append to an internal topic")),
         false => Ok(topic),
@@ -155,16 +156,16 @@ fn check_writable<'v>(
 
 /// Returns the topic of which the client sends records. The client must be allowed to write to it.
 fn find_topic<'v>(
-    BatchContext { view, rights, .. }: &BatchContext<'v>,
+    BatchContext { view, authorization, .. }: &BatchContext<'v>,
     data: &TopicProduceData<'_>,
     version: i16,
 ) -> Result<&'v HostedTopic, KafkaError> {
     if version >= TOPIC_IDS_FROM {
         let topic = view.topic_by_id(data.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        rights.check(Operation::Write, Resource::topic(&topic.name))?;
+        authorization.check(Operation::Write, Resource::topic(&topic.name))?;
         return Ok(topic);
     }
-    rights.check(Operation::Write, Resource::topic(data.name))?;
+    authorization.check(Operation::Write, Resource::topic(data.name))?;
     view.topic(data.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
 }
 

@@ -18,7 +18,7 @@ const READS_PER_RECOMPRESSION: usize = 8;
 /// slower.
 const LOOP_ZSTD_LEVEL_MAX: i32 = 9;
 
-/// The work that an event loop has spent on decompressing batches for one turn (one read from a connection): the bytes that it
+/// The work that an event loop has spent on decompressing batches for one turn: the bytes that it
 /// recompressed, and an eighth of those that it only read.
 #[derive(Default)]
 pub struct DecompressionWork(usize);

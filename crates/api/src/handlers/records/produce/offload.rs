@@ -1,4 +1,4 @@
-//! Moves the batches of a turn (one read from a connection) to the pool when decompressing them takes too long for the event
+//! Moves the batches of a turn to the pool when decompressing them takes too long for the event
 //! loop. The pool then appends them, too.
 //!
 //! All batches of the turn go to the pool, so that those of a connection stay in order, while the loop serves other

@@ -1,4 +1,4 @@
-//! The batches of a turn (one read from a connection) that may begin a transaction in their partition.
+//! The batches of a turn that may begin a transaction in their partition.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::batch_position::BatchPosition;
 
 /// The first version of Produce whose producers don't announce the partitions of their transactions.
 const ADDS_FROM: i16 = 12;
-/// The batches of a turn (one read from a connection) that wait until the transaction coordinator has added their partitions to a
+/// The batches of a turn that wait until the transaction coordinator has added their partitions to a
 /// transaction. There is one item for each Produce request.
 #[derive(Default)]
 pub struct TurnVerifications(pub Vec<RequestVerifications>);
@@ -20,8 +20,8 @@ pub struct TurnVerifications(pub Vec<RequestVerifications>);
 /// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the transaction.
 pub struct RequestVerifications {
     /// The question to the coordinator of the producer.
-    pub enrolling: Verification,
-    /// The position of the batch for each partition in `enrolling`, in order.
+    pub verification: Verification,
+    /// The position of the batch for each partition in `verification`, in order.
     pub batches: Vec<BatchPosition>,
     /// The version of the Produce request.
     pub version: i16,
@@ -63,20 +63,20 @@ impl TurnVerifications {
         let identity = ProducerIdentity { id: header.producer_id, epoch: header.producer_epoch };
         let is_same = |of: &&mut RequestVerifications| {
             of.version == version
-                && of.enrolling.producer == identity
-                && *of.enrolling.transactional_id == *transactional_id
+                && of.verification.producer == identity
+                && *of.verification.transactional_id == *transactional_id
         };
         let partition = PartitionToVerify { topic: Arc::clone(topic), partition: Arc::clone(partition), enrolment };
         match self.0.last_mut().filter(is_same) {
             Some(request) => {
-                request.enrolling.partitions.push(partition);
+                request.verification.partitions.push(partition);
                 request.batches.push(batch);
             }
             None => {
                 let (transactional_id, adds) = (transactional_id.into(), version >= ADDS_FROM);
-                let enrolling =
+                let verification =
                     Verification { transactional_id, producer: identity, adds, partitions: vec![partition] };
-                self.0.push(RequestVerifications { enrolling, batches: vec![batch], version });
+                self.0.push(RequestVerifications { verification, batches: vec![batch], version });
             }
         }
     }

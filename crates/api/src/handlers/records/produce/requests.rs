@@ -1,4 +1,4 @@
-//! Keeps the Produce requests of a turn (one read from a connection) with the state of their batches, and builds their responses.
+//! Keeps the Produce requests of a turn with the state of their batches, and builds their responses.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -18,11 +18,11 @@ use crate::call::Responder;
 use crate::listener_view::{CurrentLeaders, ListenerView};
 use crate::node::Node;
 
-/// The Produce requests of a turn (one read from a connection), in order. In the usual case, a few requests with one partition
+/// The Produce requests of a turn, in order. In the usual case, a few requests with one partition
 /// each, this type and all that it contains allocate no memory.
 pub type ProduceRequests<'f> = SmallVec<[TurnRequest<'f>; 4]>;
 
-/// One Produce request of a turn (one read from a connection), without its records. It borrows names from the received request
+/// One Produce request of a turn, without its records. It borrows names from the received request
 /// until it has to outlive the turn.
 pub struct TurnRequest<'n> {
     /// The responder, which writes the response to this Produce request.
@@ -74,7 +74,7 @@ pub enum BatchState {
     Refused(BatchError),
 }
 
-/// The state of the Produce requests of one turn (one read from a connection) after their batches were appended.
+/// The state of the Produce requests of one turn after their batches were appended.
 pub struct StateAfterAppend {
     /// `true` when no response has to wait until the records are safe: on the disk, or on other replicas.
     pub all_decided: bool,
@@ -152,7 +152,7 @@ impl TurnRequest<'_> {
     }
 
     /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn
-    /// (one read from a connection). There are none if the request has `acks=0`, and so no response.
+    ///. There are none if the request has `acks=0`, and so no response.
     pub fn appends(&self) -> impl Iterator<Item = usize> {
         let stored = self.batches().filter_map(|state| match state {
             BatchState::Stored { append, .. } => Some(*append),

@@ -8,13 +8,13 @@ use wire::{ErrorCode, KafkaError};
 
 /// Checks that the client may write as the transactional id of the request, and that all transactional batches have the same producer.
 /// Batches without a transactional id are refused one by one, when their attributes are checked.
-pub fn check(request: &ProduceRequest<'_>, rights: &ClientAuthorization) -> Result<(), KafkaError> {
+pub fn check(request: &ProduceRequest<'_>, authorization: &ClientAuthorization) -> Result<(), KafkaError> {
     let Some(id) = request.transactional_id else { return Ok(()) };
     let mut first = None;
     for topic in &request.topic_data {
         for producer in topic.partition_data.iter().filter_map(|partition| producer(&partition)) {
             if first.is_none() {
-                rights.check(Operation::Write, Resource::transactional_id(id))?;
+                authorization.check(Operation::Write, Resource::transactional_id(id))?;
             }
             if *first.get_or_insert(producer) != producer {
                 let message = "Transactional records contained more than one producer ID";

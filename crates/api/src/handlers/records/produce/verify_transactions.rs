@@ -17,20 +17,20 @@ const ABORTABLE_FROM: i16 = 11;
 
 /// Asks the coordinators that are on this node and answer at once. Returns whether all batches may be appended now.
 pub fn enrol_at_once(node: &Node, appends: &mut TurnAppends<'_>) -> bool {
-    let mut waiting = std::mem::take(&mut appends.enrolments);
-    waiting.0.retain(|request| match node.coordinators.transactions.enrol_at_once(&request.enrolling) {
+    let mut waiting = std::mem::take(&mut appends.verifications);
+    waiting.0.retain(|request| match node.coordinators.transactions.enrol_at_once(&request.verification) {
         Some(answers) => {
             apply(request, &answers, appends);
             false
         }
         None => true,
     });
-    appends.enrolments = waiting;
-    appends.enrolments.is_empty()
+    appends.verifications = waiting;
+    appends.verifications.is_empty()
 }
 
 /// Waits for the coordinators of the producers, then appends the batches and responds to the Produce requests.
-pub fn append_when_enrolled(
+pub fn append_when_verified(
     node: &Arc<Node>,
     requests: ProduceRequests<'_>,
     appends: TurnAppends<'_>,
@@ -38,8 +38,8 @@ pub fn append_when_enrolled(
     let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
     let (node, mut appends) = (Arc::clone(node), appends.into_owned());
     Box::pin(async move {
-        for request in std::mem::take(&mut appends.enrolments).0 {
-            let answers = node.coordinators.transactions.enrol(&request.enrolling).await;
+        for request in std::mem::take(&mut appends.verifications).0 {
+            let answers = node.coordinators.transactions.enrol(&request.verification).await;
             apply(&request, &answers, &mut appends);
         }
         if appends.has_unopened() {
@@ -72,7 +72,7 @@ fn refusal(request: &RequestVerifications, code: ErrorCode) -> KafkaError {
         | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         | ErrorCode::COORDINATOR_NOT_AVAILABLE
         | ErrorCode::NOT_COORDINATOR => unverified(code),
-        ErrorCode::CONCURRENT_TRANSACTIONS if !request.enrolling.adds => unverified(code),
+        ErrorCode::CONCURRENT_TRANSACTIONS if !request.verification.adds => unverified(code),
         ErrorCode::TRANSACTION_ABORTABLE if request.version < ABORTABLE_FROM => {
             KafkaError::new(ErrorCode::INVALID_TXN_STATE, "the partition was not added to the transaction")
         }

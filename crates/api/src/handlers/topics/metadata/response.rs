@@ -40,7 +40,7 @@ pub struct MetadataQuery {
     listener: usize,
     /// The topics that the client requests; `None` for all topics.
     topics: Option<Vec<RequestedTopic>>,
-    rights: ClientAuthorization,
+    authorization: ClientAuthorization,
     /// `true` if the response says what the client may do with the cluster.
     has_cluster_operations: bool,
     /// `true` if the response says what the client may do with each topic.
@@ -54,7 +54,7 @@ impl MetadataQuery {
             responder: call.responder(),
             listener: call.connection.listener,
             topics,
-            rights: call.authorization(),
+            authorization: call.authorization(),
             has_cluster_operations: request.include_cluster_authorized_operations,
             has_topic_operations: request.include_topic_authorized_operations,
         }
@@ -71,13 +71,13 @@ impl MetadataQuery {
     /// Splits the names of `missing` topics into those that the client may create, and failures for the others. Names that the client may
     /// not describe are in neither, because the response doesn't tell that the topics are missing.
     pub fn creatable(&self, mut missing: Vec<String>) -> (Vec<String>, Vec<CreationFailure>) {
-        missing.retain(|name| self.rights.may(Operation::Describe, Resource::topic(name)));
-        if self.rights.may(Operation::Create, Resource::CLUSTER) {
+        missing.retain(|name| self.authorization.may(Operation::Describe, Resource::topic(name)));
+        if self.authorization.may(Operation::Create, Resource::CLUSTER) {
             return (missing, Vec::new());
         }
         let (mut creatable, mut refused) = (Vec::new(), Vec::new());
         for name in missing {
-            match self.rights.check(Operation::Create, Resource::topic(&name)) {
+            match self.authorization.check(Operation::Create, Resource::topic(&name)) {
                 Ok(()) => creatable.push(name),
                 Err(error) => refused.push(CreationFailure { name, error: error.into() }),
             }
@@ -94,7 +94,7 @@ impl MetadataQuery {
             cluster_id: Some(&cluster_id),
             controller_id: cluster.controller().0,
             topics: self.topics(cluster, failures),
-            cluster_authorized_operations: self.rights.operations_on_cluster(self.has_cluster_operations),
+            cluster_authorized_operations: self.authorization.operations_on_cluster(self.has_cluster_operations),
             ..Default::default()
         };
         self.responder.respond(outbox, &response);
@@ -108,7 +108,8 @@ impl MetadataQuery {
         match &self.topics {
             None => {
                 let topics = cluster.view().image().topics().iter();
-                let known = topics.filter(|topic| self.rights.may(Operation::Describe, Resource::topic(&topic.name)));
+                let known =
+                    topics.filter(|topic| self.authorization.may(Operation::Describe, Resource::topic(&topic.name)));
                 known.map(|topic| self.existing_topic(cluster, topic)).collect()
             }
             Some(topics) => topics.iter().map(|topic| self.requested_topic(cluster, topic, failures)).collect(),
@@ -123,7 +124,7 @@ impl MetadataQuery {
         failures: &[CreationFailure],
     ) -> MetadataResponseTopic<'v> {
         let image = cluster.view().image();
-        let check = |name| self.rights.check(Operation::Describe, Resource::topic(name));
+        let check = |name| self.authorization.check(Operation::Describe, Resource::topic(name));
         match requested {
             RequestedTopic::Name(name) => match (check(name), image.topic(name)) {
                 (Err(error), _) => failed_topic(Some(name), Uuid::ZERO, error),
@@ -142,7 +143,7 @@ impl MetadataQuery {
     }
 
     fn topic_operations(&self, name: &str) -> i32 {
-        self.rights.operations(self.has_topic_operations, Resource::topic(name))
+        self.authorization.operations(self.has_topic_operations, Resource::topic(name))
     }
 
     fn existing_topic<'v>(&self, cluster: ListenerView<'v>, topic: &'v metadata::Topic) -> MetadataResponseTopic<'v> {
