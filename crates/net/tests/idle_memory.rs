@@ -3,12 +3,19 @@
 
 #![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "plain blocking clients; /proc is read")]
 
+#[macro_use]
+extern crate testkit;
+
 use std::io::Write;
 use std::net::{Ipv4Addr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_net::{Config, Frames, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind};
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}
 
 /// A service for tests that takes all request frames and responds to none.
 struct SilentService;
@@ -40,7 +47,7 @@ fn until(server: &Server, condition: impl Fn(&LoopStats) -> bool) {
     testkit::wait_until("the event loop has served all peers", || condition(stats));
 }
 
-#[test]
+#[test(needs_optimized)]
 fn idle_peers_and_peers_that_declare_large_frames_cost_little() {
     let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
     let config = Config { idle: Duration::from_secs(3600), ..Config::default() };

@@ -7,8 +7,8 @@ use super::*;
 use crate::authorizer::{Authorizer, Decision, Settings};
 use crate::principal::Principal;
 
-/// The number of random sets of ACLs. Each gets a few questions.
-const SETS: usize = 100_000;
+/// The number of random sets of ACLs. Each gets a few questions. `tests/extended` runs the optimized build.
+const SETS: usize = if cfg!(debug_assertions) { 10_000 } else { 100_000 };
 
 /// A generator of random choices (xorshift), which needs no crate.
 struct Random(u64);
