@@ -19,7 +19,7 @@ use mutate::{Run, mutate};
 use random::Random;
 
 /// The factor by which a run is shorter without optimization. `tests/extended` runs all cases.
-const SHORTER: usize = if cfg!(debug_assertions) { 10 } else { 1 };
+const SHORTER: usize = if cfg!(debug_assertions) { 40 } else { 1 };
 const NOW_MS: i64 = 1_800_000_000_000;
 /// The password of all stores, except for the private key in the JKS store.
 const PASSWORD: &str = "secret-word";
