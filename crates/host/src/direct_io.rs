@@ -99,7 +99,9 @@ mod tests {
     #[test]
     fn reads_leave_the_page_cache_as_it_was() {
         let dir = tempfile::tempdir().unwrap();
-        let Some((path, content)) = half_cold(dir.path()) else { return };
+        let Some((path, content)) = half_cold(dir.path()) else {
+            testkit::cannot_run("the filesystem keeps files in memory only, or doesn't report its page cache")
+        };
         let disk = Disk::real();
         let through_cache = DirectFile::through_cache(disk.open(&path, OpenMode::Read).unwrap());
         for file in [DirectFile::open(&disk, &path).unwrap(), through_cache] {

@@ -12,6 +12,10 @@
 //!
 //! This crate never retries a failed write or sync, and it has no `async`.
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod clock;
 mod direct_io;
 mod disk;
@@ -39,3 +43,8 @@ pub use path::absolute;
 pub use rng::Rng;
 pub use sim::SimDisk;
 pub use thread_pool::Pool;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -102,7 +102,7 @@ mod tests {
     fn reads_from_the_page_cache_never_wait_for_the_disk() {
         let dir = tempfile::tempdir().unwrap();
         if cold(dir.path()).is_none() {
-            return;
+            testkit::cannot_run("the filesystem keeps files in memory only, or doesn't report its page cache");
         }
         let mut buffer = vec![0; 1000];
         // Such a read makes the kernel ask the disk, and a fast disk sometimes has the bytes before the kernel would have to wait.

@@ -28,6 +28,10 @@
 //! # Ok::<(), record::InvalidBatch>(())
 //! ```
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod batch;
 mod codec;
 mod crc;
@@ -62,3 +66,8 @@ pub use validation::invalid_batch::{InvalidBatch, InvalidKind};
 pub use validation::produce_rules::{ProduceRules, TimestampType};
 pub use validation::produced_batch::{ProducedBatch, validate};
 pub use validation::record_errors::{FaultBudget, MAX_FAULTS, RecordFault, record_faults};
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

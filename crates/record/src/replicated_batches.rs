@@ -30,7 +30,8 @@ pub enum FinishedError {
     },
     /// The checksum of a batch does not match, so the batch was damaged on its way or on the leader's disk.
     #[error(
-        "the batch at offset {base_offset} is corrupt: its stored CRC is {stored:#010x}, the computed CRC {computed:#010x}"
+        "the batch at offset {base_offset} is corrupt: its stored CRC is {stored:#010x}, \
+         the computed CRC {computed:#010x}"
     )]
     Checksum {
         /// The first offset of the batch.

@@ -33,7 +33,6 @@ pub enum AlterationOutcome {
 }
 
 impl IsrAlteration {
-    /// Returns whether the requested set contains `replica`.
     pub(crate) fn contains(&self, replica: BrokerId) -> bool {
         self.isr.iter().any(|(member, _)| *member == replica)
     }

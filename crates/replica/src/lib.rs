@@ -22,6 +22,10 @@
 
 #![forbid(unsafe_code)]
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod compaction_gaps;
 mod divergence;
 mod follower;
@@ -36,3 +40,8 @@ pub use divergence::{EpochEnd, Realignment, divergence, truncation};
 pub use follower::{FetchError, FollowerFetch, FollowerProgress};
 pub use isr_alteration::{AlterationOutcome, IsrAlteration};
 pub use leader::{Leader, PartitionState};
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -3,7 +3,7 @@
 //! ```text
 //! LogDir --- open_logs, create_logs ---> Log (one writer) --- append ---> active segment: .log, .index, .timeindex
 //!   |  failed? full? last stop             |                                   |
-//!   |  checkpoints, open files             | Producers, LeaderEpochs           v publish: segments (on a roll), then the end
+//!   |  checkpoints, open files             | producers, leader epochs          v publish: segments, then the end
 //!   +-- shared by all its logs             +-- roll, close --> snapshots     LogReader (no lock) ---> host::FileSlice
 //! ```
 //!
@@ -43,6 +43,10 @@
 //! write or sync the [`LogDir`] refuses everything that would write.
 //!
 //! This crate never opens a socket, never waits for an event, has no `async`, and never retries a failed write or sync.
+
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
 
 mod compaction;
 mod config;
@@ -97,3 +101,8 @@ pub use recovery::OpenError;
 pub use scrub::{LostRecords, ReadReplica, RepairError, RepairRun, ReplicaRecords, Scrub, SealedSegment};
 pub use segment::Damage;
 pub use transactions::{AbortedTransaction, Enrolment, StaleEnd, TransactionEnd};
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

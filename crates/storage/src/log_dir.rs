@@ -512,7 +512,8 @@ impl LogDir {
         let copy = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA_COPY))?;
         let copied = copy.as_deref().and_then(checkpoint::without_checksum).and_then(partition_metadata::decode);
         let Some(id) = copied.filter(|id| is_known(*id)) else { return Ok(found) };
-        tracing::warn!(log = name, topic_id = %id, "partition.metadata was damaged and has been restored from its copy");
+        tracing::warn!(log = name, topic_id = %id,
+            "partition.metadata was damaged and has been restored from its copy");
         self.watch(self.write_topic_id(name, id))?;
         Ok(Some(id))
     }

@@ -250,7 +250,6 @@ impl ProducerStates {
         })
     }
 
-    /// Returns the last batch of each producer.
     pub(crate) fn last_batches(&self) -> LastProducerBatches {
         LastProducerBatches(self.0.iter().map(|(id, producer)| (*id, producer.last_batch())).collect())
     }

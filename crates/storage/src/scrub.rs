@@ -1,10 +1,10 @@
 //! Checks old segments for damage, and repairs them with the records of another replica.
 //!
 //! ```text
-//! check    00.log on the disk, not in the page cache ---> are all batches valid? ---> the lost records are marked: reading them is an
-//!                                                                               no    error, and everything around them is served
+//! check    00.log on the disk, not in the page cache ---> damage? ---> the lost records are marked: reading them is
+//!                                                                      an error, and everything around them is served
 //! repair   the valid batches of 00.log   --\
-//!          the batches of another replica --+--> 00.log.cleaned --> 00.log, while the damaged file goes to quarantine/
+//!          the batches of another replica --+--> 00.log.cleaned --> 00.log; the damaged file goes to quarantine/
 //! ```
 //!
 //! - Only sealed segments are checked, and only if they are on disk.
@@ -174,7 +174,8 @@ impl Scrub {
         if !damage.is_empty()
             && let Err(error) = recovery::store_damage(&self.dir, &self.config, segment, &damage)
         {
-            tracing::warn!(log = self.reader.log_name(), %error, "the list of damaged bytes could not be stored for the next start");
+            tracing::warn!(log = self.reader.log_name(), %error,
+                "the list of damaged bytes could not be stored for the next start");
         }
         let (shared, replaced) = (self.reader.shared(), std::slice::from_ref(segment));
         // Readers use the damage of a segment without a lock, so a new segment value replaces the old one.

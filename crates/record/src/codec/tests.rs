@@ -227,7 +227,12 @@ proptest! {
     }
 
     #[test]
-    fn garbage_causes_no_panic(codec in any_codec(), input: Vec<u8>, at in any::<prop::sample::Index>(), noise: [u8; 4]) {
+    fn garbage_causes_no_panic(
+        codec in any_codec(),
+        input: Vec<u8>,
+        at in any::<prop::sample::Index>(),
+        noise: [u8; 4],
+    ) {
         let limits = DecompressionLimits { max_decompressed_bytes: 1 << 20, ..DecompressionLimits::default() };
         decompressed(codec, &input, &limits).ok();
         let mut bytes = compressed(codec, &input.repeat(30));

@@ -52,7 +52,7 @@ fn parts(batches: &FinishedBatches<'_>) -> Vec<Vec<u8>> {
 }
 
 proptest! {
-    #[test]
+    #[test(long)]
     fn whole_batches_are_accepted_wherever_the_bytes_end(
         sent in vec(any_sent(), 0..6), base in 0..1i64 << 40, cut in any::<prop::sample::Index>(),
     ) {
@@ -61,7 +61,8 @@ proptest! {
         let all = FinishedBatches::check(&bytes).unwrap();
         prop_assert_eq!(parts(&all), &wanted[..]);
         prop_assert_eq!(all.bytes(), &bytes[..]);
-        prop_assert_eq!((all.first(), all.last()), (all.iter().next().map(|first| *first.header()), all.iter().last().map(|last| *last.header())));
+        prop_assert_eq!(all.first(), all.iter().next().map(|first| *first.header()));
+        prop_assert_eq!(all.last(), all.iter().last().map(|last| *last.header()));
         let cut = cut.index(bytes.len() + 1);
         let some = FinishedBatches::check(&bytes[..cut]).unwrap();
         let whole = parts(&some);
@@ -72,9 +73,11 @@ proptest! {
     }
 
     /// No checksum covers the first 16 bytes of a batch. All other changes are noticed, and none brings the batches out of order.
-    #[test]
+    #[test(long)]
     fn a_change_on_the_way_is_noticed_or_leaves_batches_in_order(
-        sent in vec(any_sent(), 1..5), base in 0..1000i64, changes in vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
+        sent in vec(any_sent(), 1..5),
+        base in 0..1000i64,
+        changes in vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
         is_in_stamp in any::<bool>(),
     ) {
         let wanted = placed(&sent, base);
@@ -88,7 +91,8 @@ proptest! {
         for batch in found.iter() {
             let header = batch.header();
             prop_assert!(header.base_offset >= next && header.partition_leader_epoch >= epoch);
-            prop_assert!(header.next_offset() > header.base_offset && header.next_offset() <= FinishedBatches::OFFSET_MAX);
+            prop_assert!(header.next_offset() > header.base_offset);
+            prop_assert!(header.next_offset() <= FinishedBatches::OFFSET_MAX);
             prop_assert!(wanted.iter().any(|sent| sent[STAMP_LEN..] == batch.bytes()[STAMP_LEN..]));
             (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
         }

@@ -2,6 +2,8 @@
 //! readable.
 
 extern crate ottla_record as record;
+#[macro_use]
+extern crate testkit;
 
 #[path = "../../../../tests/messages/counting.rs"]
 mod counting;
@@ -26,7 +28,11 @@ const CODECS: [Compression; 5] =
 const GRANTED_BYTES: usize = 1 << 20;
 const NOW: i64 = 1_700_000_000_000;
 
-#[test]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}
+
+#[test(long)]
 fn mutated_batches_are_accepted_or_rejected() {
     let run = Run::new("batch", 80_000);
     let (mut taken, mut decompressed) = (0, 0);

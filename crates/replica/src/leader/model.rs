@@ -17,7 +17,7 @@ mod safety_rules;
 mod simulation;
 
 use safety_rules::SafetyRule;
-use simulation::Simulation;
+use simulation::{Simulation, Violation};
 
 /// All rules, each with a seed that is known to notice when it is broken.
 const RULES: [(SafetyRule, u64); 16] = [
@@ -43,7 +43,7 @@ const RULES: [(SafetyRule, u64); 16] = [
 const SEARCHED: u64 = 100_000;
 
 /// Runs the partition of one seed. Returns the number of committed records, or the violation.
-fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, String> {
+fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, Violation> {
     let mut world = Simulation::new(seed, broken);
     for _ in 0..1000 {
         world.step()?;
@@ -51,7 +51,7 @@ fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, String> {
     world.heal()
 }
 
-#[test]
+#[test(long)]
 fn no_committed_record_is_lost_and_all_replicas_recover() {
     let mut committed = 0;
     for seed in 0..5_000 {
@@ -60,7 +60,7 @@ fn no_committed_record_is_lost_and_all_replicas_recover() {
     assert!(committed > 5_000 * 10, "the partitions are too idle to test anything: {committed} records");
 }
 
-#[test]
+#[test(long)]
 fn every_rule_is_needed() {
     for (rule, known) in RULES {
         // After a change of the model, others may notice.

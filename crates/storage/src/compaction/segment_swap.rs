@@ -1,7 +1,7 @@
 //! Replaces segments of a log by a compacted one, while the log is read and appended to.
 //!
 //! ```text
-//! 00.log.cleaned  -->  00.log.swap     durable: from now on the next start would complete the rest (recovery/unfinished_files.rs)
+//! 00.log.cleaned  -->  00.log.swap     durable: from now on the next start would complete the rest
 //! 10.log, 20.log                       removed, durably: their records are in the new segment, too
 //! 00.log.swap     -->  00.log          replaces the old file
 //! ```

@@ -438,7 +438,8 @@ impl FileSlot {
             && !self.is_retired.load(Ordering::SeqCst);
         if is_missing && !self.is_reported_missing.swap(true, Ordering::Relaxed) {
             tracing::error!(path = %path.display(),
-                "the file of a segment was removed by somebody else; its records are lost, all others are still served");
+                "the file of a segment was removed by somebody else; its records are lost, \
+                 all others are still served");
         }
     }
 

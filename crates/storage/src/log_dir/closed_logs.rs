@@ -93,7 +93,6 @@ impl ClosedLogs {
         holds.then_some(log)
     }
 
-    /// Removes the descriptions of all closed logs from memory.
     pub(crate) fn clear(&self) {
         *self.lock() = HashMap::new();
     }

@@ -1,7 +1,7 @@
 //! Tells how the last process stopped, and stores what the next one needs to know for that.
 //!
 //! ```text
-//! .kafka_cleanshutdown    the mark that every log was closed, with the epoch of the broker: {"version":0,"brokerEpoch":7}
+//! .kafka_cleanshutdown    the mark that every log was closed: {"version":0,"brokerEpoch":7}
 //! .ottla-session          the last Ottla process: the page cache that it wrote to, or how it ended
 //! ```
 //!

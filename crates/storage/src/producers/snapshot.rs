@@ -1,8 +1,9 @@
 //! Snapshots of the producers' state. The offset in their names is the one up to which they cover the log.
 //!
 //! ```text
-//! .snapshot  version i16 = 1 | crc u32 | count i32 | per producer: id i64, epoch i16, last sequence i32, last offset i64,
-//!                offset delta i32, timestamp i64, coordinator epoch i32, first offset of the open transaction i64
+//! .snapshot  version i16 = 1 | crc u32 | count i32 | per producer: id i64, epoch i16, last sequence i32,
+//!                last offset i64, offset delta i32, timestamp i64, coordinator epoch i32,
+//!                first offset of the open transaction i64
 //! .windows   version i16 = 1 | crc u32 | count i32 | per producer: id i64, epoch i16, batches u8, per batch:
 //!                last sequence i32, last offset i64, offset delta i32, timestamp i64
 //! ```

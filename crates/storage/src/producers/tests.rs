@@ -132,7 +132,7 @@ fn the_producers_that_were_idle_the_longest_are_forgotten() {
 }
 
 /// A broker must be able to start after an attack, even if it has to read the whole log.
-#[test]
+#[test(long)]
 fn a_replay_keeps_a_limited_number_of_producers() {
     let mut producers = ProducerStates::default();
     let replayed = (id_limit::LOG_IDS_MAX * 5 / 4) as i64;

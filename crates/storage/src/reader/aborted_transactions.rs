@@ -169,7 +169,7 @@ pub(crate) fn report(segment: &Segment) {
     tracing::warn!(
         log = segment.files().name(),
         segment = segment.base_offset.0,
-        "the index of aborted transactions is missing or damaged; the broker finds them in the batches, and the next start rebuilds the \
-         index"
+        "the index of aborted transactions is missing or damaged; the broker finds them in the batches, and the next \
+         start rebuilds the index"
     );
 }

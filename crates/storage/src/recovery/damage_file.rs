@@ -59,8 +59,8 @@ pub(super) fn remember(
         };
     }
     for damage in found {
-        tracing::error!(log = %opening.path.display(), segment = damage.segment.0, position = damage.position, len = damage.len,
-            "the segment is damaged; the bytes are kept, and reading them is an error");
+        tracing::error!(log = %opening.path.display(), segment = damage.segment.0, position = damage.position,
+            len = damage.len, "the segment is damaged; the bytes are kept, and reading them is an error");
     }
     store(opening, segment, found)
 }

@@ -99,8 +99,9 @@ pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Resul
     log.set_len(u64::from(gap.position))?;
     log.sync_data()?;
     tracing::warn!(log = %opening.path.display(), segment = gap.segment.0, position = gap.position, segments, bytes,
-        "a power failure took a write and left later ones, none of which is known to be synced; the log now ends at the gap, and the \
-         bytes behind it are in quarantine/: read them with `ottla log dump`, and produce the records again that are needed");
+        "a power failure took a write and left later ones, none of which is known to be synced; the log now ends \
+         at the gap, and the bytes behind it are in quarantine/: read them with `ottla log dump`, and produce the \
+         records again that are needed");
     Ok(())
 }
 

@@ -46,7 +46,8 @@ pub(super) fn trust(
 fn report_gap(opening: RecoveryContext<'_>, listing: &LogFileListing, end: Offset, next: Offset) {
     if next > listing.compacted_below {
         tracing::warn!(log = %opening.path.display(), from = end.0, to = next.0,
-            "the log has no records between these offsets, perhaps because a segment was removed; readers pass the gap");
+            "the log has no records between these offsets, perhaps because a segment was removed; \
+             readers pass the gap");
     }
 }
 

@@ -58,7 +58,6 @@ impl LastOffsetsByKey {
         LastOffsetsByKey { offsets: BTreeMap::new(), hasher: SipHasher24::new_with_key(secret) }
     }
 
-    /// Returns the number of keys.
     pub(super) fn len(&self) -> usize {
         self.offsets.len()
     }

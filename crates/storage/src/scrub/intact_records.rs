@@ -32,7 +32,6 @@ impl<'a> IntactRecords<'a> {
         Ok(IntactRecords { reader, run, aborted })
     }
 
-    /// Returns the log start offset.
     pub(super) fn start(&self) -> Offset {
         self.reader.log_start_offset()
     }

@@ -106,7 +106,8 @@ impl SegmentRepair<'_> {
             })?;
             if let Some(kept) = kept {
                 let (log, kept) = (self.reader.log_name(), kept.display());
-                tracing::warn!(log, %kept, "a segment had values of keys that lost records deleted; it was written anew, and is kept");
+                tracing::warn!(log, %kept,
+                    "a segment had values of keys that lost records deleted; it was written anew, and is kept");
             }
         }
         Ok(())

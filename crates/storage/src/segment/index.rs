@@ -2,9 +2,9 @@
 //! big-endian.
 //!
 //! ```text
-//! .index      | relative offset i32 | position i32 |       the last offset of a batch, and the position at which it begins
-//! .timeindex  | timestamp i64 | relative offset i32 |      the largest timestamp up to a batch, and the last offset of
-//!                                                          the first batch that has it
+//! .index      | relative offset i32 | position i32 |     the last offset of a batch, and the position of its start
+//! .timeindex  | timestamp i64 | relative offset i32 |    the largest timestamp up to a batch, and the last offset of
+//!                                                        the first batch that has it
 //! ```
 //!
 //! Entries ascend. Every `index.interval.bytes` of log each index gets an entry, written after the batches that it describes. The
@@ -140,7 +140,6 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.count.load(Ordering::Acquire)
     }
 
-    /// Returns the size of the index's entries in bytes.
     pub(crate) fn bytes(&self) -> u32 {
         self.count().saturating_mul(E::LEN as u32)
     }

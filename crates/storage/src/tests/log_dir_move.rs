@@ -125,7 +125,7 @@ fn a_log_can_move_back() {
 
 /// After a power failure at any moment of a move, one directory has the log, or both have it and the file `partition.moved` marks
 /// the one that counts. That log has everything that was durable before.
-#[test]
+#[test(long)]
 fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
     let sim = SimDisk::new();
     let (from, to) = (log_dir(&sim), other_dir(&sim));

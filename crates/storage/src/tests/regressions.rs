@@ -206,7 +206,7 @@ fn a_last_offset_that_the_disk_changed_hides_no_other_batch() {
 }
 
 /// A start restores the producers with few reads. It once read the headers of a whole segment from the disk.
-#[test]
+#[test(long)]
 fn a_start_reads_few_headers_to_restore_the_producers() {
     let config = LogConfig { segment_bytes: 1 << 30, ..LogConfig::default() };
     let sim = SimDisk::new();

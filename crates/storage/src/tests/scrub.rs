@@ -103,7 +103,7 @@ fn assert_lost(reader: &LogReader, batches: &[ExpectedBatch], lost: &Range<i64>)
     }
 }
 
-#[test]
+#[test(long)]
 fn each_flipped_bit_is_found_and_only_its_batch_is_lost_until_it_is_repaired() {
     let healthy = SimDisk::new();
     let (good, batches) = filled(&healthy);
@@ -281,7 +281,7 @@ fn check_after_crash(sim: &SimDisk, batches: &[ExpectedBatch], good: &LogReader,
     assert_eq!(read_all(&log.reader()).unwrap(), batches);
 }
 
-#[test]
+#[test(long)]
 fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
     for model in [CrashModel::Posix, CrashModel::Ext4] {
         let sim = SimDisk::with_crash_model(model);

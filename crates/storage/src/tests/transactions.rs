@@ -124,7 +124,7 @@ impl TransactionModel {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
-    #[test]
+    #[test(long)]
     fn consumers_get_committed_records_only(actions in prop::collection::vec(action(), 1..80), flushed in 0..80_usize) {
         let sim = SimDisk::new();
         let (mut log, mut model) = (create(&sim, small()), TransactionModel::default());

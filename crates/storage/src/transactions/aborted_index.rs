@@ -248,7 +248,6 @@ impl TransactionIndex {
         files::replace(self.file.disk(), &self.file.beside(files::TXN_NOTE), &note.encode(), Durable::No)
     }
 
-    /// Returns whether the index has `count` entries.
     pub(crate) fn has_exactly(&self, count: usize) -> bool {
         match self.found.get() {
             Some(entries) => entries.len() == count,
@@ -318,7 +317,6 @@ impl TransactionIndex {
         }
     }
 
-    /// Returns whether the index has any entries.
     pub(crate) fn has_any(&self) -> io::Result<bool> {
         Ok(self.found.get().is_some() || self.count(ReadMode::MayBlock)? > 0)
     }

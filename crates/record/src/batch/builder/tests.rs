@@ -61,7 +61,7 @@ fn length_is_that_of_the_uncompressed_batch() {
 }
 
 #[test]
-#[should_panic(expected = "at least one record")]
 fn empty_batches_are_not_built() {
-    BatchBuilder::new(Compression::None).build();
+    let panic = std::panic::catch_unwind(|| BatchBuilder::new(Compression::None).build()).unwrap_err();
+    assert!(panic.downcast_ref::<&str>().is_some_and(|message| message.contains("at least one record")));
 }

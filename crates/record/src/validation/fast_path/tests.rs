@@ -62,7 +62,7 @@ fn any_damage() -> impl Strategy<Value = Vec<(Index, u8)>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(5_000))]
 
-    #[test]
+    #[test(long)]
     fn the_fast_check_changes_no_result(
         records in prop_oneof![1 => any_records(), 9 => similar_records()],
         damage in any_damage(),
@@ -75,14 +75,19 @@ proptest! {
             batch[at] ^= bits;
         }
         let bound = if is_strict { 1 } else { i64::MAX };
-        let rules = ProduceRules { keys_required, timestamp_before_max_ms: bound, timestamp_after_max_ms: bound, ..ProduceRules::lenient(NOW) };
+        let rules = ProduceRules {
+            keys_required,
+            timestamp_before_max_ms: bound,
+            timestamp_after_max_ms: bound,
+            ..ProduceRules::lenient(NOW)
+        };
         prop_assert_eq!(check(&batch, &rules), check_slowly(&batch, &rules));
     }
 }
 
 /// A wrong offset delta is found at each index in a long batch, also where the deltas get another byte: from the records 64 and
 /// 8,192 on.
-#[test]
+#[test(long)]
 fn a_wrong_offset_delta_is_found_anywhere_in_a_long_batch() {
     let mut builder = BatchBuilder::new(Compression::None);
     (0..9_000).for_each(|_| _ = builder.append(NOW, None, Some(b"value"), &[]));

@@ -397,7 +397,8 @@ proptest! {
         let forever = ProduceRules { timestamp_before_max_ms: i64::MAX, timestamp_after_max_ms: i64::MAX, ..RULES };
         if let Ok(produced) = validate(&bytes, &forever) {
             let mut scratch = Vec::new();
-            let read = crate::Batch::parse(&bytes).unwrap().records(&crate::DecompressionLimits::default(), &mut scratch).unwrap();
+            let limits = crate::DecompressionLimits::default();
+            let read = crate::Batch::parse(&bytes).unwrap().records(&limits, &mut scratch).unwrap();
             let read: Vec<_> = read.map(|record| record.unwrap()).collect();
             let offsets: Vec<_> = read.iter().map(|record| record.offset.0).collect();
             prop_assert_eq!(offsets, (0..records.len() as i64).collect::<Vec<_>>());

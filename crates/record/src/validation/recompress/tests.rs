@@ -167,7 +167,12 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
-    fn records_and_producer_are_kept(from in any_codec(), to in any_codec(), records in any_records(), append_time in any::<bool>()) {
+    fn records_and_producer_are_kept(
+        from in any_codec(),
+        to in any_codec(),
+        records in any_records(),
+        append_time in any::<bool>(),
+    ) {
         let mut records = records;
         records.iter_mut().for_each(|record| record.timestamp = record.timestamp.max(-1));
         let source = with_header(&build(from, &records), |header| {
@@ -183,7 +188,10 @@ proptest! {
         prop_assert_eq!(after_header.attributes.compression(), Ok(to));
         prop_assert_eq!(after_header.attributes.is_log_append_time(), append_time);
         prop_assert!(after_header.attributes.is_transactional());
-        let of_producer = |header: &BatchHeader| (header.producer_id, header.producer_epoch, header.base_sequence, header.base_timestamp, header.record_count);
+        let of_producer = |header: &BatchHeader| {
+            let BatchHeader { producer_id, producer_epoch, base_sequence, base_timestamp, record_count, .. } = *header;
+            (producer_id, producer_epoch, base_sequence, base_timestamp, record_count)
+        };
         prop_assert_eq!(of_producer(before_header), of_producer(after_header));
         let (mut left, mut right) = (Vec::new(), Vec::new());
         let before = before.records(&DecompressionLimits::default(), &mut left).unwrap();

@@ -29,7 +29,7 @@ fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &Produce
 
 /// Records are read correctly although some keys, values and headers are larger than a decompressed piece, and some records span
 /// two pieces.
-#[test]
+#[test(long)]
 fn records_of_any_size_are_read_across_pieces() {
     let lens = [0, 1, 70_000, 65_530, 40, 300_000, 20_000, 65_536, 5_000_000, 3];
     let mut builder = BatchBuilder::new(Compression::None);
@@ -52,7 +52,7 @@ fn records_of_any_size_are_read_across_pieces() {
     }
 }
 
-#[test]
+#[test(long)]
 fn memory_does_not_grow_with_the_records() {
     for codec in CODECS {
         let mut body = Vec::new();
@@ -72,7 +72,7 @@ fn memory_does_not_grow_with_the_records() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
-    #[test]
+    #[test(long)]
     fn compressed_records_get_the_same_checks(
         records in any_records(),
         keys_required: bool,

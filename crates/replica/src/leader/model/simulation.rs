@@ -51,6 +51,11 @@ const EVENTS: [(Event, usize); 12] = [
     (Event::Unfence, 3),
 ];
 
+/// The description of a state that KIP-966 forbids.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct Violation(String);
+
 pub(super) struct Simulation {
     random: u64,
     /// The events with their weights for this seed: each seed has events that are rare or frequent.
@@ -111,7 +116,7 @@ impl Simulation {
     }
 
     /// Lets something happen, and checks what must hold.
-    pub(super) fn step(&mut self) -> Result<(), String> {
+    pub(super) fn step(&mut self) -> Result<(), Violation> {
         let index = self.below(self.nodes.len());
         match self.any_event() {
             Event::Deliver => self.deliver_any(),
@@ -135,7 +140,7 @@ impl Simulation {
     }
 
     /// Ends all faults. Returns the number of committed records once all replicas are in sync and equal.
-    pub(super) fn heal(&mut self) -> Result<usize, String> {
+    pub(super) fn heal(&mut self) -> Result<usize, Violation> {
         for _ in 0..100 {
             self.now += Duration::from_secs(1);
             for index in 0..self.nodes.len() {
@@ -158,7 +163,7 @@ impl Simulation {
         let metadata = self.controller.newest();
         match are_equal && metadata.term.isr.len() == self.nodes.len() {
             true => Ok(self.committed.len()),
-            false => Err(format!("the replicas don't recover: {metadata:?}, {:?}", self.nodes)),
+            false => Err(Violation(format!("the replicas don't recover: {metadata:?}, {:?}", self.nodes))),
         }
     }
 
@@ -295,16 +300,22 @@ impl Simulation {
         }
     }
 
-    fn check(&mut self) -> Result<(), String> {
+    fn check(&mut self) -> Result<(), Violation> {
         for node in &mut self.nodes {
             let before = (node.leader.is_some(), node.high_watermark);
             node.commit(self.min_in_sync);
             if before.0 && node.high_watermark < before.1 {
-                return Err(format!("the high watermark goes back from {} to {}", before.1, node.high_watermark));
+                return Err(Violation(format!(
+                    "the high watermark goes back from {} to {}",
+                    before.1, node.high_watermark
+                )));
             }
             let known = node.high_watermark.min(self.committed.len());
             if node.log[..known] != self.committed[..known] {
-                return Err(format!("broker {} has other records below its high watermark: {node:?}", node.id));
+                return Err(Violation(format!(
+                    "broker {} has other records below its high watermark: {node:?}",
+                    node.id
+                )));
             }
             if node.leader.is_some() {
                 self.committed.extend_from_slice(&node.log[known..node.high_watermark]);
@@ -313,17 +324,20 @@ impl Simulation {
         let newest = self.controller.newest();
         // The controller elects from the in-sync set, and leaders wait for all of its members.
         if let Some(fenced) = newest.term.isr.iter().find(|id| newest.active(**id).is_none()) {
-            return Err(format!("the fenced broker {fenced} is in sync"));
+            return Err(Violation(format!("the fenced broker {fenced} is in sync")));
         }
         let members = newest.term.isr.iter().map(|id| &self.nodes[id.0 as usize]);
         if let Some(node) = members.filter(|node| node.is_running).find(|node| !node.log.starts_with(&self.committed)) {
-            return Err(format!("broker {} is in sync and lacks committed records: {:?}", node.id, self.committed));
+            return Err(Violation(format!(
+                "broker {} is in sync and lacks committed records: {:?}",
+                node.id, self.committed
+            )));
         }
         let is_newest = |node: &&ModelReplica| node.leader.is_some() && node.leader_epoch == newest.term.leader_epoch;
         if let Some(leader) = self.nodes.iter().find(is_newest)
             && !leader.log.starts_with(&self.committed)
         {
-            return Err(format!("the leader {} lacks committed records: {:?}", leader.id, self.committed));
+            return Err(Violation(format!("the leader {} lacks committed records: {:?}", leader.id, self.committed)));
         }
         self.damaged.retain(|id| !newest.term.isr.contains(id) || !self.nodes[id.0 as usize].is_running);
         Ok(())

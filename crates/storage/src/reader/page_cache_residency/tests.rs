@@ -52,11 +52,13 @@ fn evicted_pages_are_not_counted_as_cached() {
     let fixture = written();
     let (reader, segments) = (fixture.log.reader(), fixture.segments());
     let end = reader.end().offset;
-    let Some(all) = reader.residency().unwrap() else { return };
+    let Some(all) = reader.residency().unwrap() else {
+        testkit::cannot_run("the system doesn't report its page cache")
+    };
     assert_eq!(all, Residency { bytes: reader.size_bytes(), cached_bytes: reader.size_bytes(), hot_from: Offset(0) });
 
     if !fixture.cool(&segments[0], 0, None) {
-        return;
+        testkit::cannot_run("the filesystem keeps files in memory only");
     }
     let after = reader.residency().unwrap().unwrap();
     assert_eq!(after.cached_bytes, all.bytes - u64::from(segments[0].sealed_size().unwrap()));
@@ -66,7 +68,7 @@ fn evicted_pages_are_not_counted_as_cached() {
     // These pages lie in the middle of a later segment. The cached end of the log begins with the first batch behind them.
     let evicted = 4 * u64::from(PAGE)..8 * u64::from(PAGE);
     if !fixture.cool(&segments[2], evicted.start, Some(evicted.end - evicted.start)) {
-        return;
+        testkit::cannot_run("the kernel evicts no single pages of a file");
     }
     let before = after;
     let after = reader.residency().unwrap().unwrap();
@@ -104,7 +106,7 @@ fn a_cached_only_read_fails_instead_of_waiting() {
     let in_any_round =
         |would_wait: &dyn Fn() -> bool| (0..100).any(|_| fixture.cool(&segment, 0, None) && would_wait());
     if !in_any_round(&|| !segment.log().unwrap().read_cached_at(&mut [0], wanted).unwrap()) {
-        return;
+        testkit::cannot_run("the filesystem can't tell that a read would wait");
     }
     assert!(in_any_round(&is_refused), "batch headers would have to be read");
     assert_eq!(position(ReadMode::MayBlock).unwrap(), wanted);

@@ -122,7 +122,8 @@ proptest! {
         for cutoff in 0..42 {
             let is_kept = |time: i64| time >= cutoff;
             let brute = (from..upper).find(|offset| is_kept(records[*offset as usize])).unwrap_or(upper.max(from));
-            prop_assert_eq!(unexpired(&log.reader(), cutoff, from, upper), brute, "from {} to {}, {}", from, upper, cutoff);
+            let found = unexpired(&log.reader(), cutoff, from, upper);
+            prop_assert_eq!(found, brute, "from {} to {}, {}", from, upper, cutoff);
         }
     }
 }

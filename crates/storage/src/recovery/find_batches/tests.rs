@@ -112,7 +112,10 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn garbage_is_never_more_than_damage(mut bytes in proptest::collection::vec(prop_oneof![Just(0u8), Just(2), any::<u8>()], 0..600), at in 0..600usize) {
+    fn garbage_is_never_more_than_damage(
+        mut bytes in proptest::collection::vec(prop_oneof![Just(0u8), Just(2), any::<u8>()], 0..600),
+        at in 0..600usize,
+    ) {
         let at = at.min(bytes.len());
         bytes.splice(at..at, three().concat());
         let extent = extent(&bytes, any_offsets());

@@ -44,7 +44,11 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn the_neighbours_of_an_offset_are_those_in_a_list(list in ascending(), target in 0..40_000u32, steps in 1..9usize) {
+    fn the_neighbours_of_an_offset_are_those_in_a_list(
+        list in ascending(),
+        target in 0..40_000u32,
+        steps in 1..9usize,
+    ) {
         let disk = Disk::sim(SimDisk::new());
         let index = index_on(&disk);
         list.chunks(list.len().div_ceil(steps).max(1)).for_each(|some| index.append(some).unwrap());
@@ -56,7 +60,10 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_index_still_gives_entries_below_the_offset(bytes in proptest::collection::vec(any::<u8>(), 0..3000), target: u32) {
+    fn a_damaged_index_still_gives_entries_below_the_offset(
+        bytes in proptest::collection::vec(any::<u8>(), 0..3000),
+        target: u32,
+    ) {
         let disk = Disk::sim(SimDisk::new());
         disk.open(Path::new(PATH), OpenMode::CreateNew).unwrap().write_all_at(&bytes, 0).unwrap();
         let index = index_on(&disk);

@@ -292,7 +292,7 @@ fn campaign(seed: u64) -> Result<usize, String> {
     Ok(visited)
 }
 
-#[test]
+#[test(long)]
 fn no_crash_of_a_compaction_loses_a_key_or_brings_one_back() {
     let wanted = std::env::var("OTTLA_COMPACTION_STATES").ok().and_then(|count| count.parse().ok()).unwrap_or(200_000);
     let (mut visited, mut seed) = (0, 0);

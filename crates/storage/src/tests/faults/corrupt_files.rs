@@ -242,7 +242,7 @@ fn assert_window(log: &mut Log, context: &str) {
 }
 
 /// After larger changes to its files a log still opens, serves no wrong record, accepts appends and opens again.
-#[test]
+#[test(long)]
 fn no_mutation_panics_or_serves_a_wrong_record() {
     let rng = Rng::seeded(seed() ^ 0x11);
     for closed in [false, true] {
@@ -282,7 +282,7 @@ fn check_usable(written: &WrittenLog, sim: &SimDisk, context: &str) {
 }
 
 /// Opening, reading and writing a log doesn't panic if its directory has names and contents that no process has written.
-#[test]
+#[test(long)]
 fn invented_directories_cause_no_panic() {
     let rng = Rng::seeded(seed() ^ 0x22);
     let source = written(false);

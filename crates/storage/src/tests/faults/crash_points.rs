@@ -130,7 +130,8 @@ fn check_power_failure(promises: CrashModel) -> CheckResult {
                 let again = recovered(&cut.power_failure(second))?.ok_or("the log is gone")?;
                 if again != found {
                     return Err(format!(
-                        "served after the first crash and lost after the second: {ops} operations, {subset:?}, {second:?}"
+                        "served after the first crash and lost after the second: \
+                         {ops} operations, {subset:?}, {second:?}"
                     ));
                 }
             }
@@ -156,7 +157,7 @@ fn a_killed_process_loses_nothing_acknowledged() {
     assert_eq!(check_process_crash(), Ok(()));
 }
 
-#[test]
+#[test(long)]
 fn a_power_cut_takes_nothing_durable() {
     assert_eq!(check_power_failure(CrashModel::Ext4), Ok(()));
     assert_eq!(check_power_failure(CrashModel::Posix), Ok(()));

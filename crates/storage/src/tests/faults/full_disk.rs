@@ -59,7 +59,7 @@ fn appends_come_back(sim: &SimDisk, log: &mut Log, mut make_room: impl FnMut()) 
     refusals
 }
 
-#[test]
+#[test(long)]
 fn a_disk_that_is_full_at_any_byte_refuses_the_turn_and_takes_it_when_there_is_room() {
     let probe = SimDisk::new();
     let (_, mut log) = reserving(&probe, 0, small());

@@ -328,7 +328,7 @@ fn campaign(seed: u64) -> Result<usize, String> {
     Ok(visited)
 }
 
-#[test]
+#[test(long)]
 fn no_crash_loses_anything_promised() {
     let (wanted, mut visited, mut seed) = (states_wanted(200_000), 0, 0);
     while visited < wanted {
@@ -368,7 +368,7 @@ fn fail(fault: Fault, label: &str) {
     }
 }
 
-#[test]
+#[test(long)]
 fn no_failing_call_loses_what_was_promised() {
     use OpKind::{Allocate, Open, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
     let kinds = [Open, Read, Write, SetLen, Sync, SyncDir, Allocate, Rename, Remove];

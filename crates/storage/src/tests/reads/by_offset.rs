@@ -86,7 +86,8 @@ proptest! {
         let mut batches = Vec::new();
         let mut uppers = vec![reader.end()];
         for turn in &turns {
-            let turn: Vec<_> = turn.iter().map(|(records, len)| batch(Compression::None, &vec![5; *records], *len)).collect();
+            let turn: Vec<_> =
+                turn.iter().map(|(records, len)| batch(Compression::None, &vec![5; *records], *len)).collect();
             append(&mut log, &turn);
             batches.extend(turn);
             uppers.push(reader.end());

@@ -165,7 +165,7 @@ fn check_offsets(reader: &LogReader, log: &[ExpectedBatch]) -> Result<u64, TestC
     Ok(look_ups)
 }
 
-#[test]
+#[test(long)]
 fn every_look_up_is_the_brute_one() {
     let look_ups = std::cell::Cell::new(0);
     let mut runner = TestRunner::new(ProptestConfig { source_file: Some(file!()), ..ProptestConfig::with_cases(500) });
@@ -261,7 +261,7 @@ fn reads_of_look_ups(segments: usize) -> Vec<u64> {
     by_time.chain(by_offset).chain([largest]).collect()
 }
 
-#[test]
+#[test(long)]
 fn a_lookup_reads_as_little_in_100_segments_as_in_3() {
     let [few, many] = [3, 100].map(|segments| reads_of_look_ups(segments).into_iter().max().unwrap());
     assert!(many <= few + 2, "{few} reads in 3 segments, {many} in 100");

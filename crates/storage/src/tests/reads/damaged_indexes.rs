@@ -98,7 +98,7 @@ fn each_index_may_be_missing_cut_zero_or_longer() {
     }
 }
 
-#[test]
+#[test(long)]
 fn each_byte_of_each_index_may_be_flipped() {
     with_each_index(|disk, path| {
         let bytes = disk.read(path).unwrap();

@@ -195,7 +195,7 @@ fn ends_of(batches: &[ExpectedBatch]) -> i64 {
 }
 
 /// A truncated log ends where its last batch does, so that the next start finds the same end.
-#[test]
+#[test(long)]
 fn truncating_in_a_gap_leaves_the_end_of_the_batch_before() {
     let far = [at(300, 1), at(300 + 2 * FAR, 2), at(310 + 2 * FAR, 1)];
     let batches = [with_gaps(), far.to_vec()].concat();

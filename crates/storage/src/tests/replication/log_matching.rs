@@ -152,7 +152,7 @@ fn subsets(sim: &SimDisk, seed: usize) -> [SurvivingChanges; 4] {
     ]
 }
 
-#[test]
+#[test(long)]
 fn no_crash_costs_a_follower_more_than_what_was_not_durable() {
     for seed in 0..30 {
         let (sim, states) = story(seed);
@@ -359,14 +359,14 @@ fn segments(node: &TestReplica) -> Vec<(std::path::PathBuf, Vec<u8>)> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
-    #[test]
+    #[test(long)]
     fn a_follower_ends_up_with_the_segments_and_the_state_of_its_leader(events in vec(any_event(), 1..60)) {
         let mut pair = LeaderAndFollower::new();
         events.iter().for_each(|event| pair.happens(event));
         pair.assert_becomes_equal();
     }
 
-    #[test]
+    #[test(long)]
     fn a_follower_follows_the_start_of_its_leaders_log(
         events in vec(prop_oneof![5 => any_event(), 1 => (0..=100i64).prop_map(Event::Delete)], 1..60),
     ) {

@@ -45,7 +45,7 @@ fn quarantine_gets_exactly_the_batches_that_leave_the_log() {
     }
 }
 
-#[test]
+#[test(long)]
 fn after_a_power_failure_at_any_moment_each_batch_is_in_the_log_or_kept() {
     let truncations: [fn(&mut Log); 3] = [
         |log| _ = log.truncate_to_quarantine(Offset(2)).unwrap(),

@@ -137,7 +137,7 @@ pub(super) fn table(reader: &LogReader) -> BTreeMap<String, String> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases.max(1_000)))]
 
-    #[test]
+    #[test(long)]
     fn a_repair_changes_no_key(actions in prop::collection::vec(action(), 1..150)) {
         let mut replicas = Replicas::new();
         // This log is never compacted.
