@@ -439,6 +439,7 @@ impl PartitionRead {
     }
 
     /// Returns the number of bytes of the records that were read.
+    #[expect(clippy::len_without_is_empty, reason = "a read without records may still have offsets or an error")]
     pub fn len(&self) -> u64 {
         self.records.as_ref().map_or(0, |records| u64::from(records.len))
     }

@@ -10,7 +10,7 @@ use storage::{LastStop, LogDir};
 use wire::ErrorCode;
 
 use super::*;
-use crate::replica_fetcher::testing::replication_parts;
+use crate::replica_fetcher::testing::replica_fetchers;
 
 const BROKER: BrokerId = BrokerId(1);
 const TOPIC: Uuid = Uuid([7; 16]);
@@ -28,15 +28,13 @@ fn hosting(sim: &SimDisk) -> HostedLogs {
         metrics: Metrics::new(Clock::sim(SimClock::at(0))),
     };
     let trash = Trash::new(disk, Arc::clone(&pool));
-    HostedLogs::new(
-        opener,
-        BROKER,
-        TopicConfig::default(),
-        Vec::new(),
-        vec![pool],
-        trash.clone(),
-        replication_parts(trash),
-    )
+    let replication = ReplicationParts {
+        followers: replica_fetchers(trash.clone()),
+        alterations: IsrChangeQueue::default(),
+        throttles: Arc::default(),
+        rates: ThrottledRates::default(),
+    };
+    HostedLogs::new(opener, BROKER, TopicConfig::default(), Vec::new(), vec![pool], trash, replication)
 }
 
 /// Returns cluster metadata with the topic `t`, which has `partitions` partitions on this node, and with `configs`: each is a

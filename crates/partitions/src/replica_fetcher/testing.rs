@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Replication, ThrottledRates, TopicConfig};
+use config::{Replication, TopicConfig};
 use host::{Clock, Disk, Pool, SimClock, SimDisk};
 use metrics::Metrics;
 use net::outgoing::{Backoff, ConnectOptions, LinkOptions, Protection};
@@ -14,11 +14,9 @@ use storage::{LastStop, Log, LogDir, Outcomes, ReadOptions};
 use super::ReplicaFetchers;
 use super::appender::FollowerAppender;
 use super::fetcher_task::FetcherContext;
-use crate::hosting::ReplicationParts;
 use crate::log_dirs::Trash;
 use crate::partition::testing::{THIS, assignment, follow, lead_alone, without_role};
 use crate::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicSettings};
-use crate::replication_throttle::ReplicationThrottles;
 
 /// The time of all appends in tests.
 pub const NOW: Timestamp = Timestamp(1_000_000);
@@ -161,8 +159,8 @@ pub fn appender(settings: Replication, clock: &SimClock) -> FollowerAppender {
     }
 }
 
-/// Returns the parts of a node that replicate partitions. They copy from nobody, because the metadata has no addresses.
-pub fn replication_parts(trash: Trash) -> ReplicationParts {
+/// Returns replica fetchers that copy from nobody, because the metadata has no addresses.
+pub fn replica_fetchers(trash: Trash) -> ReplicaFetchers {
     let connect = ConnectOptions {
         client_id: "test".to_owned(),
         software: "ottla",
@@ -178,10 +176,5 @@ pub fn replication_parts(trash: Trash) -> ReplicationParts {
         listener: "PLAINTEXT".to_owned(),
         link: LinkOptions { connect, greeting: None, backoff, requests_max: 1 },
     };
-    ReplicationParts {
-        followers: ReplicaFetchers::new(context),
-        alterations: IsrChangeQueue::default(),
-        throttles: Arc::new(ReplicationThrottles::default()),
-        rates: ThrottledRates::default(),
-    }
+    ReplicaFetchers::new(context)
 }
