@@ -421,8 +421,8 @@ impl PartitionRead {
         }
     }
 
-    /// Returns whether the response has something else than records for the client: that of [`PartitionRead::is_urgent`], or the present
-    /// offsets, for which a follower waits.
+    /// Returns whether the response has something else than records for the client: an error, a divergence, a closer
+    /// replica, or the present offsets, for which a follower waits.
     pub fn has_news(&self) -> bool {
         self.has_offsets || self.is_urgent()
     }
