@@ -13,8 +13,23 @@ fn targets() -> Vec<(&'static Subject, i16)> {
 }
 
 #[test]
+fn a_few_mutated_messages_and_headers_are_accepted_or_rejected() {
+    decode_messages(5_000);
+    decode_request_headers(2_000);
+}
+
+#[test(long)]
 fn mutated_messages_are_accepted_or_rejected() {
-    let (run, targets) = (Run::new("decode", 100_000), targets());
+    decode_messages(100_000);
+}
+
+#[test(long)]
+fn mutated_request_headers_are_accepted_or_rejected() {
+    decode_request_headers(50_000);
+}
+
+fn decode_messages(cases: usize) {
+    let (run, targets) = (Run::new("decode", cases), targets());
     let mut taken = 0;
     for mut case in run.each() {
         let (subject, version) = targets[(case.seed % targets.len() as u64) as usize];
@@ -40,9 +55,8 @@ fn judge(subject: &Subject, version: i16, bytes: &[u8]) -> bool {
     accepted
 }
 
-#[test]
-fn mutated_request_headers_are_accepted_or_rejected() {
-    let (run, targets) = (Run::new("header", 50_000), targets());
+fn decode_request_headers(cases: usize) {
+    let (run, targets) = (Run::new("header", cases), targets());
     for mut case in run.each() {
         let (subject, version) = targets[(case.seed % targets.len() as u64) as usize];
         let mut random = Random::new(case.seed);

@@ -1,5 +1,8 @@
 //! Tests of every message in every version, against another implementation of the protocol and with damaged bytes.
 
+#[macro_use]
+extern crate testkit;
+
 mod counting;
 mod debug_text;
 mod differential;
@@ -10,3 +13,7 @@ mod message_types;
 mod mutate;
 mod random;
 mod values;
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}
