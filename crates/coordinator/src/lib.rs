@@ -24,6 +24,10 @@
 
 #![forbid(unsafe_code)]
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod abbreviated_names;
 mod assignor;
 mod classic;
@@ -51,3 +55,8 @@ pub use runtime::state_machine::{PartitionState, StateStep};
 pub use runtime::step::{Now, Step};
 pub use settings::{ConsumerSettings, MigrationPolicy, Settings};
 pub use shard::{Shard, shard_of};
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -12,6 +12,10 @@
 //!
 //! The crate does no I/O and uses neither clocks nor random numbers. An intent contains everything that its decision needs.
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod batch;
 pub mod checkpoint;
 pub mod codec;
@@ -35,3 +39,8 @@ pub use topic_name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};
 
 #[cfg(test)]
 mod testing;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

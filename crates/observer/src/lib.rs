@@ -12,6 +12,10 @@
 
 #![forbid(unsafe_code)]
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod broker_lifecycle;
 mod checkpoint_download;
 mod controller_discovery;
@@ -31,3 +35,8 @@ pub use offline_replay::{ReplayError, replay};
 
 #[cfg(test)]
 mod testing;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -22,6 +22,10 @@
 //! | `consensus/` | the running member: proposals, messages, elections, peer admission |
 //! | `startup/` | opening the directory, and the recovery from a lost majority |
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod codec;
 mod consensus;
 mod error;
@@ -42,3 +46,8 @@ pub use startup::open::{Options, Start, VOTERS_MAX, has_member};
 
 #[cfg(test)]
 mod tests;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

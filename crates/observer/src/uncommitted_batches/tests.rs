@@ -73,7 +73,7 @@ fn applied_records_are_never_truncated() {
     assert_eq!(tail.end(), end(5, 2));
 }
 
-#[test]
+#[test(long)]
 fn a_controller_that_commits_nothing_can_t_fill_the_memory() {
     let mut tail = UncommittedBatches::new(LogEnd::START);
     let records = 200_000;

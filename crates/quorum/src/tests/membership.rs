@@ -152,7 +152,7 @@ fn changes_that_make_no_sense_are_refused() {
     network.commit(1);
 }
 
-#[test]
+#[test(long)]
 fn a_full_disk_delays_a_follower_and_does_not_stop_it() {
     let mut network = SimulatedNetwork::of_three();
     network.disks[&3].set_capacity(1);

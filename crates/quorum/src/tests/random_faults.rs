@@ -213,7 +213,7 @@ impl Simulation {
     }
 }
 
-#[test]
+#[test(long)]
 fn no_committed_batch_is_lost_or_doubled() {
     let (mut acknowledged, mut lost_directories) = (0, 0);
     for seed in 0..60 {

@@ -263,7 +263,7 @@ impl Simulation {
     }
 }
 
-#[test]
+#[test(long)]
 fn members_of_both_protocols_finally_own_each_partition_once() {
     let (mut up, mut down) = (0, 0);
     for seed in 0..300 {

@@ -148,7 +148,7 @@ impl Simulation {
     }
 }
 
-#[test]
+#[test(long)]
 fn each_partition_has_at_most_one_owner_and_finally_exactly_one() {
     for seed in 0..300 {
         let mut simulation = Simulation::new(seed);
