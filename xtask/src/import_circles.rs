@@ -131,6 +131,7 @@ mod tests {
         let child = ("a/inner.rs", "use super::A;");
         let circle = [("lib.rs", "mod a;"), ("a.rs", "mod inner;\nfn f() { inner::g() }"), child];
         assert_eq!(found(&circle)[0], "a.rs:2: a circle of imports: a.rs -> a/inner.rs -> a.rs");
+        assert_eq!(found(&[circle[0], circle[1], ("a/inner.rs", "pub(in crate::a) fn g() {}")]), [""; 0]);
         // A name that is only handed on is no import, nor is what only tests use.
         let tests = "mod inner;\npub use inner::g;\n#[cfg(test)]\nmod tests { fn f() { super::inner::g() } }";
         assert_eq!(found(&[("lib.rs", "mod a;"), ("a.rs", tests), child]), [""; 0]);

@@ -142,6 +142,9 @@ impl<'ast> Visit<'ast> for NamedPaths {
         visit::visit_path(self, path);
     }
 
+    // `pub(in crate::a)` names a module without using it.
+    fn visit_visibility(&mut self, _: &'ast syn::Visibility) {}
+
     fn visit_macro(&mut self, call: &'ast syn::Macro) {
         self.visit_path(&call.path);
         self.read_tokens(&call.tokens);
