@@ -107,8 +107,10 @@ go_is_new() { # as go.mod wants it
   version=$(go env GOVERSION 2> /dev/null) || return 1
   [[ $(printf '%s\ngo1.26.0\n' "$version" | sort -V | head -n 1) == go1.26.0 ]]
 }
-node_is_new() {
-  command -v npm > /dev/null && [[ $(node -p 'process.versions.node.split(".")[0] >= 18' 2> /dev/null) == true ]]
+node_is_new() { # as ESLint wants it
+  local version
+  command -v npm > /dev/null && version=$(node --version 2> /dev/null) || return 1
+  [[ $(printf '%s\nv20.19.0\n' "$version" | sort -V | head -n 1) == v20.19.0 ]]
 }
 
 # Installs Go and Node.js together, so that there is only one combination to support.
@@ -160,6 +162,11 @@ install_clients() {
   for pid in "${pids[@]}"; do wait "$pid" || status=$?; done
   return "$status"
 }
+
+# A second run, such as that of .ci/scripts, waits for the first one instead of removing its unfinished directories.
+mkdir -p target/foreign
+exec 9> target/foreign/setup.lock
+flock 9
 
 install_packages
 install_toolchains

@@ -100,11 +100,10 @@ async function eachBatch({ batch, heartbeat, isRunning, isStale, resolveOffset }
 }
 
 async function main() {
-  let generation
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
     giveUp('lost')
     held = Object.entries(payload.memberAssignment).flatMap(([topic, all]) => all.map((partition) => [topic, partition]))
-    say('assigned', { partitions: held, member: payload.memberId, generation })
+    say('assigned', { partitions: held, member: payload.memberId })
   })
   consumer.on(consumer.events.REBALANCING, () => giveUp('revoked'))
   consumer.on(consumer.events.CRASH, ({ payload }) => say('error', { message: String(payload.error) }))
