@@ -47,13 +47,12 @@ pub struct Api {
     pub handler: Handler,
 }
 
-/// The way in which the requests of one API reach their handler: one by one, or together all that came with one read from a
-/// connection.
+/// The way in which the requests of one API reach their handler: one by one, or all of a turn together.
 #[derive(Clone, Copy)]
 pub enum Handler {
     /// A function that decodes the body of one request and handles the request.
     PerRequest(fn(&Call<'_>, Reader<'_>, &mut Outbox) -> Result<Handled, DecodeError>),
-    /// The Produce handler, which appends the requests of a whole turn together. A turn is one read from a connection.
+    /// The Produce handler, which appends the requests of a whole turn together.
     PerTurn,
 }
 
@@ -75,17 +74,18 @@ pub struct Call<'c> {
     pub is_forwarded: bool,
     /// `true` if quotas don't limit the request, because nodes send it to each other.
     pub is_exempt: Cell<bool>,
-    /// The rights of the client, which [`Call::rights`] returns.
+    /// The authorization of the client, which [`Call::authorization`] returns.
     pub authorization: CallAuthorization,
 }
 
-/// The rights of the client that has sent a request; empty until a handler asks for them. The audit log gets all refusals together when the
+/// The authorization of the client that has sent a request; empty until a handler asks for it. The audit log gets all denials together when the
 /// handler returns, even if the response follows later.
 #[derive(Default)]
 pub struct CallAuthorization(OnceCell<ClientAuthorization>);
 
 impl Drop for CallAuthorization {
     fn drop(&mut self) {
+        // A pending response may hold a clone for long, and the audit log must not wait for it.
         self.0.get().into_iter().for_each(ClientAuthorization::write_denials);
     }
 }
@@ -123,6 +123,7 @@ impl Connection {
     #[inline]
     pub fn limits(&self, node: &Node, view: &View, client_id: Option<Text<'_>>) -> Option<Arc<ClientLimits>> {
         let quotas = view.image().quotas();
+        // Every request passes here, so a cluster without quotas skips the lookup.
         if quotas.is_empty() {
             return None;
         }
@@ -188,7 +189,7 @@ impl Call<'_> {
         self.header.api_version
     }
 
-    /// Returns the rights of the client that has sent the request.
+    /// Returns the authorization of the client that has sent the request.
     pub fn authorization(&self) -> ClientAuthorization {
         let authorization = self.authorization.0.get_or_init(|| {
             let Connection { principal, peer, .. } = self.connection;
@@ -228,7 +229,7 @@ impl Call<'_> {
         MutationQuota::new(self.limits(), self.version() >= strict_from)
     }
 
-    /// Writes the response to the outbox, from which the connection sends it.
+    /// Writes the response to the outbox.
     pub fn respond<'r, R: Response + Message<'r>>(&self, outbox: &mut Outbox, response: &R) {
         self.responder().respond(outbox, response);
     }
@@ -308,7 +309,7 @@ impl Responder {
         self.version
     }
 
-    /// Writes `response`, which contains no records from segment files, to the outbox, from which the connection sends it.
+    /// Writes `response`, which contains no records from segment files, to the outbox.
     pub fn respond<'r, R: Response + Message<'r>>(&self, outbox: &mut Outbox, response: &R) {
         self.respond_with_files(outbox, response, std::iter::empty());
     }
@@ -328,6 +329,7 @@ impl Responder {
             bytes = frame_bytes(&out[start..]);
         };
         outbox.push(encode, files);
+        // The pause depends on the size of the response, so `throttle_time_ms` is filled in after the encoding.
         outbox.set_throttle_time_at(encoded.throttle_time_at);
         requests::answered(R::API_KEY, self.arrival, bytes, &encoded.errors);
         self.let_pause(R::API_KEY, bytes, outbox);

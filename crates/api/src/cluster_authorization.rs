@@ -1,5 +1,5 @@
 //! Lists the APIs that need one operation on the cluster, whatever a request contains. The handlers of other APIs check the
-//! [`Rights`](security::authorization::ClientAuthorization) of the client themselves.
+//! [`ClientAuthorization`](security::authorization::ClientAuthorization) themselves.
 
 use access::{Operation, Resource};
 use net::Outbox;
@@ -15,7 +15,7 @@ struct ClusterOperationApi {
     refuse: fn(&Call<'_>, ErrorCode, &mut Outbox),
 }
 
-/// Builds the table of guarded APIs from the names of their responses, by operation.
+/// Builds the table of these APIs from the names of their responses, by operation.
 macro_rules! guarded {
     ($($operation:ident { $($name:ident::$response:ident)* })*) => {
         &[$($(ClusterOperationApi {

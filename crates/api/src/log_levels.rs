@@ -105,9 +105,9 @@ pub type ApplyFilter = Box<dyn Fn(&str) -> Result<(), String> + Send + Sync>;
 
 /// The levels of the node's loggers. Clones share the levels.
 #[derive(Clone)]
-pub struct LogLevels(Arc<Shared>);
+pub struct LogLevels(Arc<SharedLogLevels>);
 
-struct Shared {
+struct SharedLogLevels {
     /// The names of all loggers, sorted.
     names: Vec<String>,
     /// The parts of the initial log filter other than `<level>` and `<logger>=<level>`. They stay in the filter after each change
@@ -132,7 +132,7 @@ impl LogLevels {
             LOGGERS.iter().map(|&name| name.to_owned()).chain(levels.keys().cloned()).collect();
         names.sort_unstable();
         names.dedup();
-        LogLevels(Arc::new(Shared { names, rest, levels: Mutex::new(levels), apply }))
+        LogLevels(Arc::new(SharedLogLevels { names, rest, levels: Mutex::new(levels), apply }))
     }
 
     /// Returns `filter`, in the syntax of `--log-level`, with a directive for each module that a logger in it stands for.

@@ -36,6 +36,7 @@ pub fn is_early(node: &Node, connection: &Connection, frame: &[u8]) -> Option<bo
     let state = connection.login.borrow();
     node.security.authentication.at(connection.listener).filter(|_| !state.is_open())?;
     if matches!(&*state, LoginState::Exchanging(exchange) if exchange.is_raw) {
+        // A message without a header has no client id by which a node could be recognized.
         return Some(false);
     }
     let (header, _) = wire::decode_request_header(frame).ok()?;
@@ -95,6 +96,7 @@ pub fn accept(node: &Node, connection: &Connection, view: &View, message: &[u8])
         now: requests::arrival(),
     };
     let accepted = listener.accept(&mut connection.login.borrow_mut(), message, facts);
+    // Before the audit log, whose line must name the new principal.
     accepted.iter().for_each(|answer| connection.logged_in(answer));
     if let Some(audit) = &node.security.audit {
         let principal = connection.principal.borrow();

@@ -79,6 +79,7 @@ pub fn random_id(rng: &Rng) -> Uuid {
     loop {
         let mut bytes = [0; 16];
         rng.fill(&mut bytes);
+        // RFC 9562 fixes these bits: version 4, then the variant.
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
         let id = Uuid(bytes);

@@ -1,5 +1,4 @@
-//! The table of all APIs that the broker serves. An API has one entry in it, its messages in `wire/src/messages/` and its handler
-//! in `handlers/`, in files with the same name.
+//! The table of all APIs that the broker serves. An API has one entry in it, its messages in `wire/src/messages/` and its handler in a folder of `handlers/`, in files with the same name.
 //!
 //! [`turn`](crate::turn) finds the handler of each request here, and ApiVersions reports the table to clients.
 

@@ -24,6 +24,7 @@ pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<FailedTopic> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let creation = CreateTopics { topics, ..node.topic_creation(false) };
     let here = decided_here(creation.clone(), &node.config, node.view().image());
+    // This node's controller is tried first: only its reply says for certain whether it is the active one.
     let error = match node.cluster.control.create_topics(here).await {
         Ok(results) => {
             let failed = |(name, refusal)| FailedTopic { name, error: refusal_error(&refusal) };

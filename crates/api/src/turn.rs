@@ -30,7 +30,7 @@ use crate::node::Node;
 use crate::refused_request::{invalid_body, invalid_header, not_served};
 use crate::{cluster_authorization, login, table};
 
-/// The node as the network layer uses it: a service that handles the requests of each connection, one read at a time.
+/// The node as the network layer uses it: a service that handles the requests of each connection, turn by turn.
 pub struct RequestService(pub Arc<Node>);
 
 impl Service for RequestService {
@@ -50,6 +50,7 @@ impl Service for RequestService {
         let (user, login) = match (self.0.security.authentication.at(listener), certified_user) {
             (Some(_), _) => (None, LoginState::Expected),
             (None, Ok(user)) => (user, LoginState::Unneeded),
+            // `connect` can't fail, so the first request closes the connection with this reason.
             (None, Err(error)) => (None, LoginState::Refused(error.to_string())),
         };
         let connection = Connection {
@@ -78,6 +79,7 @@ impl Service for RequestService {
     fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
         requests::turn_began();
         let now = Timestamp(self.0.clock.now_ms());
+        // One view for the whole turn, so that its requests agree on the metadata.
         let view = self.0.view();
         let (produce, limits) = (ProduceTurn::default(), RefCell::default());
         let has_early_login = connection.has_early_login;
@@ -137,12 +139,14 @@ enum DecodedRequest<'f> {
 impl<'f> TurnState<'_, 'f> {
     fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<TurnResult, CloseReason> {
         while let Some(frame) = frames.peek() {
+            // The login comes first: a client that hasn't logged in must not reach a handler or the decoder of a body.
             let admission = login::admit(self.connection, frame)?;
             if !self.node.partitions.logs_open.is_open() {
                 if !self.is_early(frame) {
                     // The request stays in `frames` until the logs are open.
                     return Ok(TurnResult::Parked(self.until_logs_open()));
                 }
+                // Such a login is checked against the stored users, which may be outdated.
                 self.has_early_login |= self.logs_in_as_node(frame);
             } else if self.has_early_login {
                 self.check_early_login(frame)?;
@@ -151,6 +155,7 @@ impl<'f> TurnState<'_, 'f> {
                 // The request stays in `frames` until then.
                 return Ok(TurnResult::Parked(wait));
             }
+            // After SaslHandshake v0, SASL messages have no request header (KIP-43), so they can't be decoded below.
             if admission == LoginGate::Message {
                 frames.next();
                 match login::take_message(self.node, self.connection, self.view, frame, outbox) {
@@ -178,6 +183,7 @@ impl<'f> TurnState<'_, 'f> {
                 Handled::Later(wait) => return Ok(TurnResult::Parked(wait)),
             }
         }
+        // Produce requests at the end of the turn borrow the read buffer, so they can't stay for the next turn.
         Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Done, TurnResult::Parked))
     }
 
@@ -196,6 +202,7 @@ impl<'f> TurnState<'_, 'f> {
                 ApiKey::PRODUCE,
             );
             let limits = self.connection.limits(self.node, view, header.client_id);
+            // As in Apache Kafka, the whole request counts for the quota, even if its batches are rejected.
             limits.iter().for_each(|limits| limits.produced(SIZE_FIELD_LEN + frame.len()));
             self.charge(limits.clone());
             let context = BatchContext {
@@ -243,6 +250,7 @@ impl<'f> TurnState<'_, 'f> {
             call.exempt_node();
         }
         let handled = self.answer(&call, api, frame, body, outbox);
+        // After the handler, which may exempt the request: only its body shows that a follower has sent it.
         self.charge(call.limits());
         handled
     }
@@ -257,6 +265,7 @@ impl<'f> TurnState<'_, 'f> {
     ) -> Result<Handled, CloseReason> {
         let header = call.header;
         if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.borrow().is_active {
+            // The active controller authorizes the request, with the client's principal from the envelope (KIP-590).
             return Ok(forward(call, frame));
         }
         match api.map(|api| api.handler) {
@@ -266,6 +275,7 @@ impl<'f> TurnState<'_, 'f> {
                 }
                 handle(call, body, outbox).map_err(|error| invalid_body(header, &error))
             }
+            // A newer client can't know our versions yet, so it gets them with the error and tries again (KIP-511).
             _ if header.api_key == ApiKey::API_VERSIONS.0 => {
                 api_versions::reject_version(table::TABLE, header, outbox);
                 Ok(Handled::Done)
@@ -346,6 +356,7 @@ fn is_login(api: ApiKey) -> bool {
 /// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that begins each
 /// connection.
 fn is_served_early(frame: &[u8]) -> bool {
+    // An invalid request need not wait for the logs to close its connection.
     let Ok((header, body)) = wire::decode_request_header(frame) else { return true };
     // Operators ask why a node waits.
     let wants_status = || {

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Requests never wait for either. If lines come faster than they can be written, lines are missing, and a metric counts them. Lines are
-//! also missing when one client would fill more than its share of the log ([`shares`]).
+//! also missing when one client would fill more than its share of the log ([`client_limits`]).
 
 mod change;
 mod client_limits;
@@ -34,7 +34,7 @@ pub use file::AuditFileThread;
 
 /// The longest text of a client in a line, in bytes.
 const TEXT_BYTES_MAX: usize = 1024;
-/// The number of bytes of changes that count as much as one byte of other lines. Changes are slower than refused requests, and the log
+/// The number of bytes of changes that count as much as one byte of other lines. Changes are slower than denied requests, and the log
 /// should have all of them.
 const CHANGE_DISCOUNT: usize = 10;
 
@@ -134,12 +134,13 @@ impl AuditLog {
         }
         let bytes = line.to_string().len();
         let bytes = if is_allowed && event != "login" { bytes / CHANGE_DISCOUNT } else { bytes };
-        // Each kind of event has its own share, so that nobody hides a change behind refused requests.
+        // Each kind of event has its own share, so that nobody hides a change behind denied requests.
         if !self.shares.take((event, is_allowed, who.source()), bytes, self.clock.monotonic()) {
             self.left_out.fetch_add(1, Relaxed);
             self.lost.fetch_add(1, Relaxed);
             return;
         }
+        // The next line that is written reports the gap, so that a reader of the log sees it.
         match self.left_out.swap(0, Relaxed) {
             0 => {}
             left_out => line["left_out"] = left_out.into(),
@@ -153,6 +154,7 @@ impl AuditLog {
 impl AuditDestinations {
     /// Adds a line to all queues. Returns whether there is room in each.
     fn add(&self, line: &str) -> bool {
+        // Both queues are tried, so that a full one doesn't cost the other its line.
         let in_file = self.file.as_ref().is_none_or(|file| file.add(format!("{line}\n")));
         let in_topic = self.topic.as_ref().is_none_or(|topic| topic.try_send(line.to_owned()).is_ok());
         in_file && in_topic

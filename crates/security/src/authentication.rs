@@ -3,13 +3,13 @@
 //! ```text
 //! sasl.* settings, --as --> settings --> listener (SaslListener) <-- handlers: SaslHandshake, SaslAuthenticate
 //!                                 |             |  |
-//!                                 |             |  accounts: the users of SCRAM, from the cluster metadata
+//!                                 |             |  scram_accounts: the users of SCRAM, from the cluster metadata
 //!                                 |             jwks: the keys of an identity provider, from a file or a URL
-//!                                 |                '- outage: when old keys run out
+//!                                 |                '- jwks_outage: when old keys run out
 //!                                 '--> the login of this node, with which it connects to others
 //! ```
 //!
-//! [`LoginState`] is the progress of one client. [`turn`](api::turn) serves nothing else until the client has logged in.
+//! [`LoginState`] is the progress of one client. The crate `api` serves nothing else until the client has logged in.
 
 mod delegation_tokens;
 mod error;

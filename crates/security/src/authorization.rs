@@ -1,9 +1,9 @@
 //! [`ClientAuthorization`]: what the client of a request may do. Handlers ask before they do or show anything.
 //!
-//! - [`ClientAuthorization::check`] is for what the client has asked for. It returns the error code for the response, and operators hear of a refusal.
+//! - [`ClientAuthorization::check`] is for what the client has asked for. It returns the error code for the response, and operators hear of a denial.
 //! - [`ClientAuthorization::may`] is for what a response leaves out silently, such as the topics that a client must not know.
 //!
-//! An API that needs one operation on the cluster names it in `api.rs`, and its handler need not ask.
+//! An API that needs one operation on the cluster names it in `cluster_authorization.rs` of the crate `api`, and its handler need not ask.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ const TOPIC_CONFIGS: i8 = 2;
 /// The type of groups in requests for configs.
 const GROUP_CONFIGS: i8 = 32;
 
-/// The rights of the client that has sent a request. A clone outlives the request, and decides by the same ACLs.
+/// The authorization of the client that has sent a request. A clone outlives the request, and decides by the same ACLs.
 #[derive(Clone, Debug, Default)]
 pub struct ClientAuthorization(Option<CheckedClient>);
 
@@ -37,20 +37,20 @@ struct CheckedClient {
     api: ApiKey,
 }
 
-/// A request whose decisions go to the audit log. Dropping the value writes the refusals that are left.
+/// A request whose decisions go to the audit log. Dropping the value writes the denials that are left.
 #[derive(Debug)]
 struct AuditedRequest {
     log: Arc<AuditLog>,
     principal: Principal,
     host: IpAddr,
     api: ApiKey,
-    /// The refusals that are not in the audit log yet.
-    refusals: RequestDenials,
+    /// The denials that are not in the audit log yet.
+    denials: RequestDenials,
 }
 
 impl ClientAuthorization {
-    /// Returns the rights of the client `principal`, which has sent a request of `api` from the address `host`. Without an `authorizer`,
-    /// all clients may do everything. `audit` gets the refusals, and the changes that the client makes.
+    /// Returns the authorization of the client `principal`, which has sent a request of `api` from the address `host`. Without an `authorizer`,
+    /// all clients may do everything. `audit` gets the denials, and the changes that the client makes.
     #[inline]
     pub fn new(
         authorizer: Option<&Arc<Authorizer>>,
@@ -62,16 +62,17 @@ impl ClientAuthorization {
         if authorizer.is_none() && audit.is_none() {
             return ClientAuthorization::default();
         }
+        // At an IPv6 socket an IPv4 client has a mapped address, which must match the ACLs for its IPv4 address.
         let host = host.to_canonical();
         let audited = |log: &Arc<AuditLog>| {
-            let (log, principal, refusals) = (Arc::clone(log), principal.clone(), RequestDenials::default());
-            Arc::new(AuditedRequest { log, principal, host, api, refusals })
+            let (log, principal, denials) = (Arc::clone(log), principal.clone(), RequestDenials::default());
+            Arc::new(AuditedRequest { log, principal, host, api, denials })
         };
         let (authorizer, audit, principal) = (authorizer.cloned(), audit.map(audited), principal.clone());
         ClientAuthorization(Some(CheckedClient { authorizer, audit, principal, host, api }))
     }
 
-    /// Checks that the client may use `operation` on `resource`. Counts a refusal, and logs it if there aren't too many.
+    /// Checks that the client may use `operation` on `resource`. Counts a denial, and logs it if there aren't too many.
     ///
     /// # Errors
     /// The error code for the response, such as TOPIC_AUTHORIZATION_FAILED. It is the same whether the resource exists or not.
@@ -83,10 +84,11 @@ impl ClientAuthorization {
         }
     }
 
-    /// Checks that the client may use `operation` on the topic `name`, like [`ClientAuthorization::check`]. The right to use the operation on the cluster
+    /// Checks that the client may use `operation` on the topic `name`, like [`ClientAuthorization::check`]. Permission to use the operation on the cluster
     /// is enough.
     pub fn check_topic_or_cluster(&self, operation: Operation, name: &str) -> Result<(), ErrorCode> {
         let Some(client) = &self.0 else { return Ok(()) };
+        // `decide`, not `check`: a denial on the cluster doesn't count while the topic's ACLs may allow the operation.
         let on_cluster = client.decide(operation, Resource::CLUSTER);
         match on_cluster.is_allowed() {
             true => {
@@ -124,8 +126,7 @@ impl ClientAuthorization {
         changes.for_each(|change| audit.log.changed(who, audit.api, &change));
     }
 
-    /// Writes the refusals so far to the audit log, with one line for each operation. Without a call, that happens when the last clone of the
-    /// rights is dropped.
+    /// Writes the denials so far to the audit log, with one line for each operation. Without a call, that happens when the last clone of the authorization is dropped.
     pub fn write_denials(&self) {
         self.audit().into_iter().for_each(AuditedRequest::write_denials);
     }
@@ -134,13 +135,13 @@ impl ClientAuthorization {
         self.0.as_ref()?.audit.as_deref()
     }
 
-    /// Returns whether the client may use `operation` on `resource`, without counting a refusal.
+    /// Returns whether the client may use `operation` on `resource`, without counting a denial.
     #[inline]
     pub fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.0.as_ref().is_none_or(|client| client.decide(operation, resource).is_allowed())
     }
 
-    /// Returns whether the client may use `operation` on at least one resource of the type `kind`, without counting a refusal.
+    /// Returns whether the client may use `operation` on at least one resource of the type `kind`, without counting a denial.
     pub fn may_any(&self, operation: Operation, kind: ResourceType) -> bool {
         let Some(client) = &self.0 else { return true };
         let authorizer = client.authorizer.as_ref();
@@ -179,7 +180,7 @@ impl CheckedClient {
         }
     }
 
-    /// Notes a refusal or a change of the cluster for the audit log. Reads and writes of records that are allowed are left out.
+    /// Notes a denial or a change of the cluster for the audit log. Reads and writes of records that are allowed are left out.
     fn write_down(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
         let Some(audit) = &self.audit else { return };
         let is_change = matches!(
@@ -191,7 +192,8 @@ impl CheckedClient {
                 | Operation::CreateTokens
         );
         if !decision.is_allowed() {
-            audit.refusals.add(operation, resource, decision);
+            // Collected, because one request may name thousands of resources.
+            audit.denials.add(operation, resource, decision);
         } else if is_change {
             audit.note(operation, resource, true, decision.to_string());
         }
@@ -206,6 +208,7 @@ impl CheckedClient {
         if let Some(unlogged) = requests::denied(self.api, resource.kind.name()) {
             let CheckedClient { principal, host, api, .. } = self;
             let name = &resource.name[..resource.name.floor_char_boundary(LOGGED_NAME_BYTES_MAX)];
+            // The client chooses the name, and must not forge lines of the log with it.
             let (kind, name) = (resource.kind, name.escape_debug());
             tracing::info!(%principal, %host, %api, %operation, %kind, %name, reason = %decision, unlogged, "denied");
         }
@@ -219,7 +222,7 @@ impl AuditedRequest {
     }
 
     fn write_denials(&self) {
-        self.refusals.take().iter().for_each(|refused| self.write(refused));
+        self.denials.take().iter().for_each(|refused| self.write(refused));
     }
 
     fn write(&self, decided: &DecidedOperation) {

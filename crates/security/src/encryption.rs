@@ -1,11 +1,11 @@
 //! Opens encrypted listeners with their certificates, and replaces certificates while the node runs.
 //!
-//! ```text
-//! ssl.* settings, --tls --> settings --> listener (EncryptedListener) <-- certificates <-- renewal: a thread that looks for new
-//!                           authority (a private CA in `tls/`) ------------^    ^          files and configs
-//!                             signing: the key of the CA, here or on another node
-//!                           stored: configs that clients set (kafka-configs.sh) +- handlers: checks before a change
-//! ```
+//! - `settings`: the source of a listener's certificate, from the `ssl.*` settings or `--tls`.
+//! - `dynamic_configs`: the configs that clients set at run time, for example with `kafka-configs.sh`.
+//! - `listener`: one [`EncryptedListener`] for each listener with TLS.
+//! - `certificates`: all of them together. Handlers check a change here before the controller stores it.
+//! - `renewal`: the thread that looks for new files and configs.
+//! - `private_authority`: the private CA in `tls/`; `signing_requests` reaches its key, here or on another node.
 
 mod certificates;
 mod dynamic_configs;

@@ -18,7 +18,7 @@ pub mod security_protocol;
 
 use std::sync::Arc;
 
-/// The parts of a node that this crate has.
+/// A node's state for authentication, encryption, auditing and quotas.
 pub struct Security {
     /// The logins of clients at the listeners with SASL.
     pub authentication: authentication::Authentication,

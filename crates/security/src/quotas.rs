@@ -2,7 +2,7 @@
 //! KIP-599).
 //!
 //! ```text
-//! ClientQuotas in the metadata --of_client--> Allowance, shared by all clients of one quota
+//! ClientQuotas in the metadata --of_client--> QuotaAllowance, shared by all clients of one quota
 //!                                                 ^
 //! Connection --limits--> ClientLimits ------------'
 //! ```
@@ -27,7 +27,7 @@ use metadata::decide::{
 };
 use metadata::image::ClientQuotas;
 
-use allowance::Allowance;
+use allowance::QuotaAllowance;
 pub use client_limits::{CachedLimits, ClientLimits};
 pub use forwarded_throttle::throttle_time;
 pub use mutations::MutationQuota;
@@ -44,12 +44,12 @@ const REFUSAL_DELAY_MAX: Duration = Duration::from_secs(1);
 pub struct Quotas {
     clock: Clock,
     windows: QuotaWindows,
-    allowances: Mutex<Allowances>,
+    allowances: Mutex<AllowanceTable>,
 }
 
 #[derive(Debug, Default)]
-struct Allowances {
-    by_owner: HashMap<QuotaEntity, Arc<Allowance>>,
+struct AllowanceTable {
+    by_owner: HashMap<QuotaEntity, Arc<QuotaAllowance>>,
     /// The number of allowances that were left when unused ones were last removed.
     left: usize,
     /// The time on the monotonic clock at which unused allowances were last removed.
@@ -100,6 +100,7 @@ impl Quotas {
         let allowance = self.shared(owner, self.windows.clients.burst(), limit);
         let now = self.clock.monotonic();
         let pause = allowance.pause(now);
+        // A rejected connection costs nothing, or a client that keeps retrying would never get in.
         if pause.is_zero() {
             allowance.spend(1.0, now);
         }
@@ -113,7 +114,7 @@ impl Quotas {
         (key, burst): (&'static str, Duration),
         user: &str,
         client_id: &str,
-    ) -> Option<Arc<Allowance>> {
+    ) -> Option<Arc<QuotaAllowance>> {
         let quota = quotas.of_client(key, user, client_id)?;
         let owner = QuotaEntity {
             key,
@@ -123,16 +124,17 @@ impl Quotas {
         Some(self.shared(owner, burst, quota.limit))
     }
 
-    fn shared(&self, owner: QuotaEntity, burst: Duration, limit: f64) -> Arc<Allowance> {
+    fn shared(&self, owner: QuotaEntity, burst: Duration, limit: f64) -> Arc<QuotaAllowance> {
         let mut allowances = self.allowances.lock().unwrap_or_else(PoisonError::into_inner);
         allowances.remove_unused(self.clock.monotonic());
-        let allowance = allowances.by_owner.entry(owner).or_insert_with(|| Arc::new(Allowance::new(burst)));
+        let allowance = allowances.by_owner.entry(owner).or_insert_with(|| Arc::new(QuotaAllowance::new(burst)));
+        // A changed quota keeps its allowance, so clients that are connected already get the new limit.
         allowance.set_limit(limit);
         Arc::clone(allowance)
     }
 }
 
-impl Allowances {
+impl AllowanceTable {
     /// Removes the allowances that no connection uses, except those with which clients have used more than their limit lately. Does nothing
     /// if the last removal was a short time ago and few allowances have been added since.
     fn remove_unused(&mut self, now: Duration) {
@@ -140,6 +142,7 @@ impl Allowances {
         if !is_due && self.by_owner.len() < 2 * self.left.max(KEPT_MIN) {
             return;
         }
+        // A debt outlives its connections, or a client could escape it by reconnecting.
         self.by_owner.retain(|_, allowance| Arc::strong_count(allowance) > 1 || allowance.is_needed(now));
         self.by_owner.shrink_to(KEPT_MIN);
         (self.left, self.removed_at) = (self.by_owner.len(), now);

@@ -25,6 +25,7 @@ impl DynamicConnectionLimits {
     pub fn of(&self, config: &Config, image: &Image) -> Arc<net::ConnectionLimits> {
         let (of_all, own) = (image.default_broker_configs(), image.broker_configs(config.node_id));
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // Stored configs never change in place, and the cache keeps them alive, so equal addresses mean equal configs.
         if let Some(known) = &*known
             && Arc::ptr_eq(&known.of_all, of_all)
             && known.own.as_ref().map(Arc::as_ptr) == own.map(Arc::as_ptr)

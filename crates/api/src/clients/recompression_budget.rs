@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The number of turns (reads from a connection) whose produced batches may be in the pool's queue at a time. The rest of the
+/// The number of turns whose produced batches may be in the pool's queue at a time. The rest of the
 /// queue is left to other work.
 const TURNS_MAX: usize = 64;
 

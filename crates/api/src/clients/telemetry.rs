@@ -67,6 +67,7 @@ impl Telemetry {
             return known;
         }
         let new = Arc::new(Subscriptions::new(configs));
+        // No lock: if a thread stores older subscriptions here, the next call notices it and compiles them again.
         self.subscriptions.store(Arc::clone(&new));
         new
     }
@@ -115,6 +116,7 @@ impl Telemetry {
 
     fn with_instance<T>(&self, client: Uuid, now: Duration, work: impl FnOnce(&mut ClientInstance) -> T) -> T {
         let mut instances = self.instances.lock().unwrap_or_else(PoisonError::into_inner);
+        // Clients can make up any number of ids, so the map needs a limit.
         if instances.len() >= INSTANCES_MAX && !instances.contains_key(&client) {
             remove_inactive(&mut instances, now);
         }
@@ -156,6 +158,7 @@ impl ClientInstance {
         // The client chooses the time of its first push, so that not all clients push together.
         let is_first = self.subscribed > self.pushed;
         let early = !is_first && is_early(self.pushed, subscription, now);
+        // A client that terminates may push once before its interval is over (KIP-714).
         if early && !push.terminating {
             return Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED);
         }

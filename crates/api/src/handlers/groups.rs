@@ -1,4 +1,6 @@
-//! Functions that the handlers of consumer groups share: they find the coordinator of a group, and respond when the records
+//! The handlers for groups and their offsets, one module for each API.
+//!
+//! This file also has the functions that these handlers share: they find the coordinator of a group, and respond when the records
 //! that a response depends on are committed.
 
 pub mod consumer_group_describe;
@@ -87,7 +89,7 @@ pub fn client<'c>(call: &'c Call<'_>, may_describe: &'c dyn Fn(&str) -> bool) ->
     Client { id: call.client_id, host: &call.connection.host, may_describe }
 }
 
-/// Returns the function that returns whether a client with these rights may know a topic.
+/// Returns a test of whether the client may describe a topic.
 pub fn may_describe(authorization: &ClientAuthorization) -> impl Fn(&str) -> bool {
     |topic| authorization.may(Operation::Describe, Resource::topic(topic))
 }
@@ -119,6 +121,7 @@ pub fn respond<T: 'static>(
     };
     let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
     Handled::later(async move {
+        // The coordinator's state is ahead of its log, and a new coordinator would know only what is committed.
         let committed = commit.wait().await;
         drop(waiting);
         move |outbox: &mut Outbox| write(&responder, committed.map(|()| value), outbox)

@@ -1,4 +1,6 @@
-//! Functions that the handlers of transactions share.
+//! The handlers for transactions and producer ids, one module for each API.
+//!
+//! This file also has the functions that these handlers share: they convert producer identities and error codes.
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;

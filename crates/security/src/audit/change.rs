@@ -10,7 +10,7 @@ use sasl::ScramHash;
 pub struct AuditedChange {
     /// The type of the changed thing, such as `user`.
     pub kind: &'static str,
-    /// The name of the changed thing; for a rule or a quota, the name of those to whom it applies.
+    /// The name of the changed thing; for an ACL or a quota, the name of those to whom it applies.
     pub name: String,
     /// The change in words.
     pub text: String,

@@ -7,7 +7,7 @@ use access::{Decision, Operation, Resource, ResourceType};
 /// The largest number of resources that one line of the audit log names.
 const NAMES_MAX: usize = 10;
 
-/// The refusals of one request so far.
+/// The denials of one request so far.
 #[derive(Debug, Default)]
 pub struct RequestDenials(Mutex<Vec<DecidedOperation>>);
 
@@ -47,7 +47,7 @@ impl DecidedOperation {
 }
 
 impl RequestDenials {
-    /// Adds the refusal of `operation` on `resource`.
+    /// Adds the denial of `operation` on `resource`.
     pub fn add(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match all.iter_mut().find(|refused| (refused.operation, refused.kind) == (operation, resource.kind)) {
@@ -56,7 +56,7 @@ impl RequestDenials {
         }
     }
 
-    /// Removes all refusals and returns them, one for each operation and type of resources.
+    /// Removes all denials and returns them, one for each operation and type of resources.
     pub fn take(&self) -> Vec<DecidedOperation> {
         std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -67,17 +67,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_refusals_of_one_operation_become_one_with_the_first_names() {
-        let refusals = RequestDenials::default();
+    fn many_denials_of_one_operation_become_one_with_the_first_names() {
+        let denials = RequestDenials::default();
         let topics: Vec<String> = (0..1_000).map(|number| format!("t{number}")).collect();
         for name in topics.iter().chain(&topics[..5]) {
-            refusals.add(Operation::Describe, Resource::topic(name), &Decision::NotAllowed);
+            denials.add(Operation::Describe, Resource::topic(name), &Decision::NotAllowed);
         }
-        refusals.add(Operation::Read, Resource::topic("t1"), &Decision::NotAllowed);
-        let taken = refusals.take();
+        denials.add(Operation::Read, Resource::topic("t1"), &Decision::NotAllowed);
+        let taken = denials.take();
         let [described, read] = &taken[..] else { panic!("{taken:?}") };
         assert_eq!((&described.names[..], described.unnamed), (&topics[..10], 990));
         assert_eq!((&read.names[..], read.unnamed), (&topics[1..2], 0));
-        assert!(refusals.take().is_empty());
+        assert!(denials.take().is_empty());
     }
 }

@@ -46,6 +46,7 @@ impl AuditFileThread {
     /// `lost` counts the lines that are missing, because the disk failed.
     pub fn start(disk: Disk, file: &Path, max_bytes: u64, lost: Arc<AtomicU64>) -> io::Result<AuditFileThread> {
         let mut writer = AuditFileWriter { disk, path: file.to_path_buf(), max_bytes: max_bytes / 2, open: None };
+        // Before the thread starts, so that a wrong path is an error at startup.
         writer.file()?;
         let (lines, received) = sync_channel(QUEUE);
         let thread =
@@ -60,6 +61,7 @@ impl AuditFileThread {
 
     /// Writes the lines so far, and ends the thread.
     pub fn stop(self) {
+        // Clones of the queue keep the channel open. The message also stands behind all lines so far.
         let _ = self.queue.0.send(WriterMessage::Stop);
         if self.thread.join().is_err() {
             tracing::error!("the thread of the audit log panicked");
@@ -95,7 +97,9 @@ impl AuditFileWriter {
             let written = self.append(batch.as_bytes());
             if let Err(error) = &written {
                 lost.fetch_add(count, Relaxed);
+                // A failed write leaves the size unknown, so the next one opens the file again.
                 self.open = None;
+                // Once for each outage, or a full disk would flood the node's log.
                 if !has_failed {
                     tracing::error!(%error, file = %self.path.display(), "the audit log can't be written; lines are missing");
                 }

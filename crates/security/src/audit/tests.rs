@@ -34,7 +34,7 @@ fn a_line_names_the_first_resources_and_counts_the_others() {
 }
 
 #[test]
-fn a_flood_of_refusals_leaves_room_for_others_and_for_changes() {
+fn a_flood_of_denials_leaves_room_for_others_and_for_changes() {
     let (log, mut lines, lost) = open(10_000);
     let refused = DecidedOperation::new(Operation::Read, Resource::topic("a"), false, "no".to_owned());
     (0..100).for_each(|_| log.decided(ALICE, ApiKey::FETCH, &refused));

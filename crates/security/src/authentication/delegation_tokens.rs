@@ -46,6 +46,7 @@ impl TokenSecrets {
             next.ids.insert(TokenDigest::of(&hmac), Arc::clone(&token.token_id));
             next.keys.insert(Arc::clone(&token.token_id), Arc::new(TokenKeys { hmac, accounts: Default::default() }));
         }
+        // `keys` has all present tokens now, so any further entry is that of a removed one.
         if next.keys.len() > tokens.iter().len() {
             next.keys.retain(|id, _| tokens.get(id).is_some());
             next.ids.retain(|_, id| tokens.get(id).is_some());
@@ -76,6 +77,7 @@ impl TokenSecrets {
             let account = &keys.accounts[usize::from(hash == ScramHash::Sha512)];
             account.get_or_init(|| self.secret.account(hash, id)).clone()
         });
+        // A made-up account, so that an unknown id fails at the same step as a wrong secret.
         account.unwrap_or_else(|| ScramAccount::of_nobody(hash, id, None, &self.secret.hmac("")))
     }
 }

@@ -24,7 +24,7 @@ use super::settings;
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 /// The time between two requests for keys, unless the operator chooses another one.
 const REFRESH: Duration = Duration::from_secs(3600);
-/// The least time between two requests for keys that tokens cause, so that strangers can't flood the provider. Also the longest pause after a
+/// The least time between two requests for keys that tokens cause, so that unauthenticated clients can't flood the provider. Also the longest pause after a
 /// failed request.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The longest time for one request.
@@ -59,7 +59,7 @@ pub struct JwksThread {
 }
 
 impl JwksCache {
-    /// Reads the rules for tokens at the listener `name`, and the keys if they are in a file.
+    /// Reads the settings for validating tokens at the listener `name`, and the keys if they are in a file.
     pub fn open(disk: &Disk, config: &Config, name: &str) -> Result<(TokenRules, Arc<JwksCache>), AuthenticationError> {
         let value = |key: &'static str| {
             let value = config.sasl_value(name, Mechanism::OauthBearer.name(), key).map(str::trim);
@@ -111,6 +111,7 @@ impl JwksCache {
     /// Has the thread read the keys soon, unless it has done so since `newest` was last read. The future ends after that, or after 5 seconds.
     pub fn renewed(&self, mut newest: watch::Receiver<Option<Arc<Jwks>>>) -> impl Future<Output = ()> + use<> {
         let present = newest.borrow();
+        // The borrow locks the channel, so no attempt can end between this check and the request.
         if !present.has_changed() {
             self.ask_soon();
         }
@@ -139,6 +140,7 @@ impl JwksCache {
                 *newest = keys;
             });
             let asked = async {
+                // Anybody can send a token with an unknown key, so such requests to the provider keep a distance.
                 sleep_until(may_be_wanted).await;
                 wanted.changed().await
             };
@@ -163,6 +165,7 @@ impl JwksCache {
     /// Returns the old keys after a failed attempt at `now` to read newer ones; `None` if they have run out.
     fn old_keys(&self, outage: &mut JwksOutage, reason: &str, now: Instant) -> Option<Arc<Jwks>> {
         let hours_left = outage.hours_left(now);
+        // The provider may have withdrawn a key, so old keys bridge an outage only for a limited time.
         let keys = self.newest().filter(|_| hours_left > 0);
         let hours_left = if keys.as_ref().is_some_and(|keys| !keys.is_empty()) { hours_left } else { 0 };
         match outage.is_news(reason, hours_left) {

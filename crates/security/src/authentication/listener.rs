@@ -93,6 +93,7 @@ impl Authentication {
 
     /// Returns the metadata with the users: `newest`, or those at the start of the node while it has no newer ones.
     pub fn users<'i>(&'i self, newest: &'i Image) -> &'i Image {
+        // Nodes have to log in before the first metadata are published.
         if newest.end().offset.0 == 0 { &self.early } else { newest }
     }
 
@@ -180,6 +181,7 @@ impl SaslListener {
         let mut nonce = [0; NONCE_LEN];
         self.rng.fill(&mut nonce);
         let before = match std::mem::replace(state, LoginState::Expected) {
+            // Kept, because a re-authentication must end with the same user and mechanism (KIP-368).
             LoginState::LoggedIn(session) => Some(session),
             _ => None,
         };
@@ -199,6 +201,7 @@ impl SaslListener {
         let (LoginState::Exchanging(exchange), Some((rules, jwks))) = (state, &self.tokens) else { return None };
         let token = exchange.server.token(message).filter(|_| !exchange.has_waited)?;
         let mut newest = jwks.subscribe();
+        // Marks these keys as seen, so that the wait ends at once if newer ones arrive before it begins.
         let keys = newest.borrow_and_update().clone();
         exchange.has_waited = rules.lacks_key(keys.as_deref(), token, now_ms);
         exchange.has_waited.then(|| jwks.renewed(newest))
@@ -215,7 +218,7 @@ impl SaslListener {
         facts: LoginContext<'_>,
     ) -> Result<SaslAnswer, LoginFailure> {
         let LoginState::Exchanging(exchange) = state else {
-            return Err(LoginFailure::open("the client has not chosen a mechanism".to_owned()));
+            return Err(LoginFailure::disclosed("the client has not chosen a mechanism".to_owned()));
         };
         let mechanism = exchange.server.mechanism();
         let failed = |reason: &dyn fmt::Display| format!("the login by {mechanism} failed: {reason}");
@@ -282,6 +285,7 @@ impl SaslListener {
             is_repeated: matches!(failure, Failure::Token(_)),
         })?;
         let ServerStep::Done(proved) = step else { return Ok(step) };
+        // `on_behalf` first: the session's user is the owner of a delegation token, not the token's id.
         check_renewal(exchange.before.as_ref(), mechanism, on_behalf(proved, facts)?).map(ServerStep::Done)
     }
 
@@ -290,6 +294,7 @@ impl SaslListener {
         let at = self.mechanisms.iter().position(|other| *other == mechanism);
         let limit = at.and_then(|at| self.sessions_max[at]);
         let until_expiry = |expires_ms: i64| Duration::from_millis(u64::try_from(expires_ms - now_ms).unwrap_or(0));
+        // A session must not outlive its token, even without `connections.max.reauth.ms`.
         limit.into_iter().chain(proved.expires_ms.map(until_expiry)).min()
     }
 
@@ -312,7 +317,8 @@ fn on_behalf(proved: Proved, facts: LoginContext<'_>) -> Result<Proved, LoginFai
         return Ok(proved);
     }
     let owner = delegation_tokens::owner(facts.image, &proved.user, facts.now_ms);
-    let (user, expires_ms) = owner.ok_or_else(|| LoginFailure::open("the delegation token has expired".to_owned()))?;
+    let (user, expires_ms) =
+        owner.ok_or_else(|| LoginFailure::disclosed("the delegation token has expired".to_owned()))?;
     Ok(Proved { user, expires_ms: Some(expires_ms), ..proved })
 }
 
@@ -324,14 +330,14 @@ fn check_renewal(before: Option<&LoginSession>, mechanism: Mechanism, proved: Pr
                 "Cannot change principals during re-authentication from User.{}: User.{}",
                 before.user, proved.user
             );
-            Err(LoginFailure::open(text))
+            Err(LoginFailure::disclosed(text))
         }
         Some(before) if before.mechanism != mechanism => {
             let text = format!(
                 "SASL mechanism '{mechanism}' requested by client is not supported for re-authentication of mechanism '{}'",
                 before.mechanism
             );
-            Err(LoginFailure::open(text))
+            Err(LoginFailure::disclosed(text))
         }
         _ => Ok(proved),
     }

@@ -81,20 +81,20 @@ pub struct SaslAnswer {
     pub refused: Option<String>,
 }
 
-/// The refusal of a login. The connection ends after the response.
+/// A failed login. The connection ends after the response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginFailure {
     /// The text for the client, which doesn't tell whether the user exists.
     pub text: String,
     /// The reason for the log.
     pub reason: String,
-    /// `true` if the client has acknowledged an [`SaslAnswer`] that refused it, so that the refusal isn't counted again.
+    /// `true` if the client has acknowledged a [`SaslAnswer`] that refused it, so that the refusal isn't counted again.
     pub is_repeated: bool,
 }
 
 impl LoginFailure {
-    /// Creates a refusal whose reason the client may know.
-    pub fn open(text: String) -> LoginFailure {
+    /// Creates a failure whose reason the client may know.
+    pub fn disclosed(text: String) -> LoginFailure {
         LoginFailure { reason: text.clone(), text, is_repeated: false }
     }
 }
@@ -128,6 +128,7 @@ impl LoginState {
         // The header is decoded again when the request is served, which reports errors.
         let Some(api) = api_key().map(ApiKey) else { return Ok(LoginGate::Serve) };
         match (self, api) {
+            // Clients need ApiVersions to choose the version of SaslHandshake (KIP-152).
             (LoginState::Expected, ApiKey::API_VERSIONS | ApiKey::SASL_HANDSHAKE) => Ok(LoginGate::Serve),
             (LoginState::Expected, _) => {
                 refused(api, "before it has logged in (in Kafka's clients: security.protocol=SASL_SSL)")
@@ -136,6 +137,7 @@ impl LoginState {
             // Their handlers respond with the error ILLEGAL_SASL_STATE.
             (LoginState::Exchanging(_), ApiKey::SASL_HANDSHAKE | ApiKey::API_VERSIONS) => Ok(LoginGate::Serve),
             (LoginState::Exchanging(_), _) => refused(api, "while it logs in"),
+            // An expired session ends only at its next request, which may still be a re-authentication (KIP-368).
             (LoginState::LoggedIn(session), _) if session.has_expired(now) && api != ApiKey::SASL_HANDSHAKE => {
                 refused(api, "after its login had expired (connections.max.reauth.ms)")
             }

@@ -155,6 +155,7 @@ impl Encryption {
         };
         let is_set = of.config.listener_value(name, "ssl.client.auth").is_some();
         let has_sasl = of.config.listeners.iter().any(|listener| listener.name == name && listener.has_sasl);
+        // A listener that other machines reach without a login would serve everybody, so it demands certificates by default.
         let needs_clients = !is_set && !anyone && !has_sasl && !address.ip().is_loopback();
         let authority = match self.authority.take() {
             Some(authority) => authority,
@@ -233,6 +234,7 @@ impl EncryptedListener {
             self.tls.replace(settings, now_ms).map_err(|error| error.to_string())
         });
         let failure = replaced.as_ref().err().cloned();
+        // Failed settings are tried again and again, but each reason is logged and counted once.
         let is_known = failure.is_some() && failure == latest.failure;
         latest.failure = failure;
         if !is_known {

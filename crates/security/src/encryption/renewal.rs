@@ -81,6 +81,7 @@ impl RenewalThread {
 
     /// Ends the thread that replaces certificates.
     pub fn stop(self) {
+        // Closing the channel ends the thread's wait at once.
         drop(self.stop);
         if self.thread.join().is_err() {
             tracing::error!("the thread that replaces certificates panicked");
@@ -99,6 +100,7 @@ impl CertificateRenewal {
         let stored = self.certificates.stored();
         let has_new_configs = stored != self.stored;
         self.stored = stored;
+        // `has_new_files` first, because it must record the fingerprints at every check.
         if self.has_new_files(now) || has_new_configs {
             self.certificates.update();
         }

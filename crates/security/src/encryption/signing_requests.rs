@@ -88,6 +88,7 @@ impl CertificateSigner {
 
     /// Asks the other brokers in `image`, one after the other, until one of them signs the certificate.
     pub async fn ask_others(&self, request: &str, image: &Image) -> Result<SignedCertificate, SigningError> {
+        // Marked, so that nodes without the key don't pass the request around in a circle.
         let request = NodeCertificateRequest { request, is_passed_on: true };
         let mut failure = SigningError::Unavailable("no other node runs".to_owned());
         for broker in image.brokers().filter(|broker| broker.id != self.node && !broker.fenced) {

@@ -1,5 +1,5 @@
 //! Finds what an operator may have left unprotected: listeners at which others on the network can connect or read along, and users whose
-//! rights nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its findings.
+//! permissions nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its findings.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

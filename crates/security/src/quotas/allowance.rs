@@ -1,4 +1,4 @@
-//! [`Allowance`]: an amount per second that clients may use.
+//! [`QuotaAllowance`]: an amount per second that clients may use.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -10,7 +10,7 @@ const KEPT_MAX: Duration = Duration::from_secs(600);
 /// An amount per second that one or more clients may use, such as bytes. After a pause, they may use what they have left in the time
 /// `burst`.
 #[derive(Debug)]
-pub struct Allowance {
+pub struct QuotaAllowance {
     /// The bits of the amount per second, an `f64`.
     per_second: AtomicU64,
     burst: Duration,
@@ -20,11 +20,11 @@ pub struct Allowance {
     used_at: AtomicU64,
 }
 
-impl Allowance {
+impl QuotaAllowance {
     /// Creates an allowance without a limit.
-    pub fn new(burst: Duration) -> Allowance {
+    pub fn new(burst: Duration) -> QuotaAllowance {
         let per_second = AtomicU64::new(f64::INFINITY.to_bits());
-        Allowance { per_second, burst, fits_at: AtomicU64::new(0), used_at: AtomicU64::new(0) }
+        QuotaAllowance { per_second, burst, fits_at: AtomicU64::new(0), used_at: AtomicU64::new(0) }
     }
 
     /// Sets the amount per second.
@@ -58,7 +58,7 @@ impl Allowance {
         if self.limit() == 0.0 { self.burst } else { self.excess(now) }
     }
 
-    /// Returns [`Allowance::pause`], but at most the time of a burst. What clients have used too much counts until it fits.
+    /// Returns [`QuotaAllowance::pause`], but at most the time of a burst. What clients have used too much counts until it fits.
     pub fn short_pause(&self, now: Duration) -> Duration {
         self.pause(now).min(self.burst)
     }
@@ -96,7 +96,7 @@ mod tests {
     /// Apache Kafka computes the same: (rate in the window - limit) / limit * window.
     #[test]
     fn the_rate_over_the_window_decides() {
-        let allowance = Allowance::new(seconds(10));
+        let allowance = QuotaAllowance::new(seconds(10));
         allowance.spend(1e18, START);
         assert_eq!(allowance.pause(START), Duration::ZERO, "there is no limit");
         allowance.set_limit(100.0);
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn a_limit_of_zero_allows_nothing_until_it_is_raised() {
-        let allowance = Allowance::new(seconds(10));
+        let allowance = QuotaAllowance::new(seconds(10));
         allowance.set_limit(0.0);
         assert_eq!(allowance.pause(START), seconds(10));
         allowance.spend(1.0, START);
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn an_allowance_is_needed_for_a_while_after_too_much_was_used() {
-        let allowance = Allowance::new(seconds(10));
+        let allowance = QuotaAllowance::new(seconds(10));
         allowance.set_limit(1.0);
         allowance.spend(10.0, START);
         assert!(!allowance.is_needed(START));

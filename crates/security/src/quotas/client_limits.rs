@@ -9,7 +9,7 @@ use metadata::image::ClientQuotas;
 use wire::ApiKey;
 
 use super::Quotas;
-use super::allowance::Allowance;
+use super::allowance::QuotaAllowance;
 
 /// The allowances of one client; `None` where it has no limit.
 #[derive(Debug)]
@@ -18,13 +18,13 @@ pub struct ClientLimits {
     pub is_user_named: bool,
     pub(super) clock: Clock,
     /// The allowance of bytes in Produce requests.
-    pub(super) produced: Option<Arc<Allowance>>,
+    pub(super) produced: Option<Arc<QuotaAllowance>>,
     /// The allowance of bytes in responses to Fetch requests.
-    pub(super) fetched: Option<Arc<Allowance>>,
+    pub(super) fetched: Option<Arc<QuotaAllowance>>,
     /// The allowance of time for which event loops handle requests, in percent of one thread.
-    pub(super) busy: Option<Arc<Allowance>>,
+    pub(super) busy: Option<Arc<QuotaAllowance>>,
     /// The allowance of partitions that are created or deleted.
-    pub(super) mutations: Option<Arc<Allowance>>,
+    pub(super) mutations: Option<Arc<QuotaAllowance>>,
 }
 
 impl ClientLimits {
@@ -75,7 +75,7 @@ impl ClientLimits {
         self.fetched.as_ref().map_or(u32::MAX, |allowance| allowance.largest_burst() as u32)
     }
 
-    fn spend(&self, allowance: &Option<Arc<Allowance>>, amount: f64) {
+    fn spend(&self, allowance: &Option<Arc<QuotaAllowance>>, amount: f64) {
         if let Some(allowance) = allowance {
             allowance.spend(amount, self.clock.monotonic());
         }

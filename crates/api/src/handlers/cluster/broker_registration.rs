@@ -21,6 +21,7 @@ pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
         return Handled::Done;
     };
+    // Ottla has no migration from ZooKeeper (KIP-866).
     if request.is_migrating_zk_broker {
         let error_code = ErrorCode::BROKER_ID_NOT_REGISTERED;
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });

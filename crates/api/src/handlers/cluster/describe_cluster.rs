@@ -27,7 +27,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         ListenerAudience::Controllers => CONTROLLERS,
         ListenerAudience::Clients | ListenerAudience::Everyone => BROKERS,
     };
-    // As in Apache Kafka, controllers require more rights than brokers.
+    // As in Apache Kafka, controllers require more permissions than brokers.
     if served == CONTROLLERS
         && let Err(error_code) = call.authorization().check(Operation::Alter, Resource::CLUSTER)
     {

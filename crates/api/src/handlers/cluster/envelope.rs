@@ -16,12 +16,14 @@ use crate::cluster_authorization;
 /// must pause, the response says so, and the other node sees to it. The connection between the nodes never pauses.
 pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> Handled {
     let responder = call.responder();
+    // An envelope is never forwarded again: its sender looks for the active controller.
     if !call.node.cluster.quorum.borrow().is_active {
         return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
     }
     let Ok((header, body)) = wire::decode_request_header(request.request_data) else {
         return refuse(responder, ErrorCode::INVALID_REQUEST, outbox);
     };
+    // As in Apache Kafka, an envelope carries only the APIs that need the active controller (KIP-590).
     let is_meant =
         |api: &&Api| api.key.0 == header.api_key && api.versions.contains(header.api_version) && api.is_decision;
     let Some(Handler::PerRequest(handle)) = call.apis.iter().find(is_meant).map(|api| api.handler) else {
@@ -48,10 +50,12 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         connection: &connection,
         is_forwarded: true,
         is_exempt: Cell::new(false),
+        // The authorization of `call` is that of the forwarding node. The ACLs must decide for its client.
         authorization: CallAuthorization::default(),
         ..*call
     };
     let mut inner = Outbox::default();
+    // The request doesn't pass through `turn`, which makes this check for others.
     if cluster_authorization::refuses(&forwarded, &mut inner) {
         respond(responder, inner, outbox);
         return Handled::Done;

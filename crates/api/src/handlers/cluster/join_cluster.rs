@@ -110,6 +110,7 @@ fn log_refusal(error: &JoinError, peer: SocketAddr) {
 /// Adds the new member to the quorum, if its name has an address: the controllers connect to it at once.
 async fn add(node: &Node, member: Voter, (host, port): (String, u16)) -> Result<(), (ErrorCode, String)> {
     let name = host.clone();
+    // The system's resolver blocks, so it must not run on the event loop.
     let resolve = move || (host, port).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some());
     if !matches!(timeout(LOOKUP_PATIENCE, spawn_blocking(resolve)).await, Ok(Ok(true))) {
         let text = format!(

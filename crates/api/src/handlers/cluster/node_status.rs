@@ -1,4 +1,4 @@
-//! The things that only a node itself can tell operators: its contact with the quorum, its replicas that are offline,
+//! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are offline,
 //! and its settings that are not in force.
 
 use cluster::peers::QuorumHealth;

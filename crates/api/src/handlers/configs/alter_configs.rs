@@ -1,6 +1,6 @@
 //! AlterConfigs (key 33), versions 0-2: replaces all configs of resources (KIP-133). v2 flexible.
 //!
-//! IncrementalAlterConfigs shares [`Alteration`].
+//! IncrementalAlterConfigs shares [`ConfigAlteration`].
 //!
 //! The node that a client asks changes its loggers, and checks the configs that only its own files can confirm. The active controller
 //! decides on the rest. Clients send changes for one broker to that broker.
@@ -35,7 +35,7 @@ const GROUP: i8 = 32;
 pub fn handle(call: &Call<'_>, request: AlterConfigsRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
     let options = AlterationOptions { replaces_all: true, validate_only: request.validate_only };
-    let alteration = Alteration::new(call, resources, options);
+    let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
     Handled::later(async move {
         let results = alteration.apply().await;
@@ -99,7 +99,7 @@ impl AlterationResult {
 
 /// The config changes of one request while they are made: the levels of loggers are changed at once, and the other changes wait
 /// for the controller.
-pub struct Alteration {
+pub struct ConfigAlteration {
     node: Arc<Node>,
     /// The results for the resources, in the order of the request. Those that the controller still has to decide have no error
     /// yet.
@@ -113,10 +113,10 @@ pub struct Alteration {
     authorization: ClientAuthorization,
 }
 
-impl Alteration {
+impl ConfigAlteration {
     /// Changes the levels of loggers at once, and checks the types and names of all other resources in `requested`. Refuses resources whose
     /// configs the client may not alter.
-    pub fn new(call: &Call<'_>, requested: Vec<RequestedChanges>, options: AlterationOptions) -> Alteration {
+    pub fn new(call: &Call<'_>, requested: Vec<RequestedChanges>, options: AlterationOptions) -> ConfigAlteration {
         let AlterationOptions { replaces_all: replace, validate_only } = options;
         let (mut results, mut result_indexes, mut resources) = (Vec::new(), Vec::new(), Vec::new());
         let authorization = call.authorization();
@@ -145,7 +145,7 @@ impl Alteration {
         let rules = Arc::new(dynamic::Rules { bounds, log_dirs });
         let for_controller = AlterConfigs { resources, replace, validate_only, rules };
         let client = call.connection.forwarded();
-        Alteration {
+        ConfigAlteration {
             node: Arc::clone(call.node),
             results,
             for_controller,
@@ -158,6 +158,7 @@ impl Alteration {
     /// Sends the config changes to the controller and waits for them. Returns one result for each resource, in the order of the
     /// request.
     pub async fn apply(mut self) -> Vec<AlterationResult> {
+        // Before the controller stores the configs: with an unusable certificate the listener would not open at the next start.
         let changes_certificates = self.check_certificates().await;
         let errors = self.decide().await;
         if changes_certificates {
@@ -176,7 +177,7 @@ impl Alteration {
     }
 }
 
-impl Alteration {
+impl ConfigAlteration {
     /// Has the active controller make the changes that are left. Returns the error of each resource in order; `None` for changed ones.
     async fn decide(&self) -> Result<Vec<Option<KafkaError>>, KafkaError> {
         if self.for_controller.resources.is_empty() {
@@ -212,6 +213,7 @@ impl Alteration {
             Err(unfinished) => KafkaError::new(ErrorCode::UNKNOWN_SERVER_ERROR, unfinished.to_string()),
         };
         self.for_controller.resources.remove(index);
+        // Both lists lose the entry, because the controller's results are matched by position.
         let result = self.result_indexes.remove(index);
         self.results[result].error = Some(error);
         false

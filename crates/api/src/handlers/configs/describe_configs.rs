@@ -55,7 +55,8 @@ pub fn handle(call: &Call<'_>, request: DescribeConfigsRequest<'_>, outbox: &mut
             (resource, configs)
         })
         .collect();
-    let details = RequestedDetails { synonyms: request.include_synonyms, documentation: request.include_documentation };
+    let details =
+        IncludedConfigFields { synonyms: request.include_synonyms, documentation: request.include_documentation };
     let results = described.iter().map(|(resource, configs)| result(resource, configs, details));
     call.respond(outbox, &DescribeConfigsResponse { results: results.collect(), ..Default::default() });
     Handled::Done
@@ -132,7 +133,7 @@ fn invalid_request(text: &str) -> KafkaError {
 /// The optional fields of a DescribeConfigs response that the client has requested: the synonyms and the documentation of each
 /// config.
 #[derive(Clone, Copy)]
-struct RequestedDetails {
+struct IncludedConfigFields {
     synonyms: bool,
     documentation: bool,
 }
@@ -140,7 +141,7 @@ struct RequestedDetails {
 fn result<'r>(
     resource: &DescribeConfigsResource<'r>,
     configs: &'r ResourceConfigs<'_>,
-    details: RequestedDetails,
+    details: IncludedConfigFields,
 ) -> DescribeConfigsResult<'r> {
     let (resource_type, resource_name) = (resource.resource_type, resource.resource_name);
     // Like Apache Kafka, sends an empty message instead of none, whatever the error code is.
@@ -157,7 +158,7 @@ fn result<'r>(
     }
 }
 
-fn config<'r>(described: &'r Described<'_>, details: RequestedDetails) -> DescribeConfigsResourceResult<'r> {
+fn config<'r>(described: &'r Described<'_>, details: IncludedConfigFields) -> DescribeConfigsResourceResult<'r> {
     let synonyms = described.synonyms.iter().map(|synonym| DescribeConfigsSynonym {
         name: synonym.name,
         value: synonym.value.as_deref(),

@@ -6,14 +6,14 @@ use wire::messages::incremental_alter_configs::{
     AlterConfigsResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
-use super::alter_configs::{Alteration, AlterationOptions, AlterationResult, RequestedChanges};
+use super::alter_configs::{AlterationOptions, AlterationResult, ConfigAlteration, RequestedChanges};
 use crate::call::{Call, Handled};
 
 /// Changes single configs of the requested resources, and responds when the changes are in force.
 pub fn handle(call: &Call<'_>, request: IncrementalAlterConfigsRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
     let options = AlterationOptions { replaces_all: false, validate_only: request.validate_only };
-    let alteration = Alteration::new(call, resources, options);
+    let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
     Handled::later(async move {
         let results = alteration.apply().await;

@@ -29,7 +29,7 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbo
     let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);
     let fresh_id = super::new_member_id(call, request.member_id);
-    let checked = check_served(call).and_then(|()| check_rights(&authorization, &request));
+    let checked = check_served(call).and_then(|()| authorize(&authorization, &request));
     let ran = checked.and_then(|()| super::writable_coordinator(call, request.group_id)).and_then(|coordinator| {
         coordinator.run(fresh_id, |shard, step| shard.consumer_group_heartbeat(step, client, version, &request))
     });
@@ -40,7 +40,7 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbo
 }
 
 /// Checks that the client may be a member of the group, and may know the topics that it names.
-fn check_rights(
+fn authorize(
     authorization: &ClientAuthorization,
     request: &ConsumerGroupHeartbeatRequest<'_>,
 ) -> Result<(), ErrorCode> {

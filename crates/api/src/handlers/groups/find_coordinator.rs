@@ -37,6 +37,7 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
         return Handled::Done;
     }
     let is_allowed = |key: &(Box<str>, Result<(), ErrorCode>)| key.1.is_ok();
+    // A client that is denied all its keys must not cause the creation of the topic.
     if call.view.topic(query.topic()).is_some() || !query.keys.iter().any(is_allowed) {
         query.find(call.node, call.view, outbox);
         return Handled::Done;
@@ -44,6 +45,7 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
     let node = Arc::clone(call.node);
     Handled::later(async move {
         create_internal_topic(&node, query.topic()).await;
+        // The latest view, because that of the request lacks the new topic.
         move |outbox: &mut Outbox| query.find(&node, &node.view(), outbox)
     })
 }

@@ -18,6 +18,7 @@ pub fn handle(call: &Call<'_>, request: JoinGroupRequest<'_>, outbox: &mut Outbo
     let (authorization, version) = (call.authorization(), call.version());
     let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);
+    // The coordinator has no source of randomness, so it gets the id that it may need.
     let fresh_id = super::new_member_id(call, request.member_id);
     let checked = authorization.check(Operation::Read, Resource::group(request.group_id));
     let coordinator = checked.and_then(|()| super::named_writable_coordinator(call, request.group_id));

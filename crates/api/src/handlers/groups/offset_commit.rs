@@ -33,6 +33,7 @@ pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Ou
         });
     }
     let (version, request) = (call.version(), OffsetCommitRequest { topics: existing, ..request });
+    // Unlike members, offsets may belong to a group with an empty name, as in Apache Kafka.
     let ran = super::writable_coordinator(call, request.group_id).and_then(|coordinator| {
         coordinator.run(Uuid::ZERO, |shard, step| shard.offset_commit(step, version, &request))
     });
@@ -65,10 +66,12 @@ impl CheckedTopic {
         let image = call.view.image();
         let uses_ids = call.version() >= TOPIC_IDS_FROM;
         let found = if uses_ids { image.topic_by_id(topic.topic_id) } else { image.topic(topic.name) };
+        // ACLs name topics, so an id has to be resolved first.
         let name = if uses_ids { found.map(|found| &*found.name) } else { Some(topic.name) };
         let check = |name| authorization.check(Operation::Read, Resource::topic(name)).err();
         let refused = refused.or_else(|| name.and_then(check));
         let error = |partition: i32| match found {
+            // A denial comes first, so that the client doesn't learn whether the partition exists.
             _ if refused.is_some() => refused,
             Some(found) if usize::try_from(partition).is_ok_and(|index| index < found.partitions.len()) => None,
             None if uses_ids => Some(ErrorCode::UNKNOWN_TOPIC_ID),

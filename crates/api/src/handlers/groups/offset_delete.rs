@@ -51,6 +51,7 @@ impl CheckedTopic {
         let refused = authorization.check(Operation::Read, Resource::topic(topic.name)).err();
         let found = call.view.image().topic(topic.name);
         let exists = |index| found.is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
+        // A denial comes first, so that the client doesn't learn whether the partition exists.
         let error = |index| refused.or((!exists(index)).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
         let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
         let partitions = indexes.map(|index| CheckedPartition { index, error: error(index) });

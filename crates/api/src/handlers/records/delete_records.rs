@@ -55,6 +55,7 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
             Err(unfinished) => return unfinished.close(),
         };
         for deletion in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            // All partitions share one deadline, so waiting for one after the other takes no longer.
             deletion.wait_for_followers(&node, deadline).await;
         }
         LateResponse::write(move |outbox| respond(responder, &topics, outbox))
@@ -81,6 +82,7 @@ fn delete(topics: &mut [TopicDeletion], node: &Node) {
                 && deletion.partition.as_ref().is_some_and(|partition| Arc::ptr_eq(partition.dir(), dir))
         };
         let mut noted = deletions.iter_mut().filter(|deletion| is_in_checkpoint(deletion)).peekable();
+        // Before any offset is applied: records that clients saw deleted must not return after a crash.
         let written = noted.peek().map_or(Ok(()), |_| dir.write_checkpoints());
         if let Err(error) = written {
             tracing::warn!(%error, "deleted no records: could not write the new log start offsets");
@@ -196,6 +198,7 @@ impl Future for LowWatermarkFuture<'_> {
         let register = |waiters: &Waiters| waiters.register(Offset(start.0 - 1), Wake::of(cx));
         self.waiter = partition.start_waiters().map(register);
         let view = node.view();
+        // As in Apache Kafka, only live replicas count for the low watermark, in sync or not (KIP-107).
         let is_alive = |id: BrokerId| view.image().broker(id).is_some_and(|broker| !broker.fenced);
         match partition.low_watermark(is_alive) {
             _ if !partition.is_served() => Poll::Ready(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)),

@@ -74,6 +74,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
     let max_wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
     let lookups = &call.node.pools.disk_lookups;
     if let INITIAL_EPOCH | FINAL_EPOCH = request.session_epoch {
+        // Both epochs end the session that the request names, and epoch 0 asks for a new one (KIP-227).
         call.node.partitions.fetch_sessions.close(request.session_id);
         let opens_session = request.session_epoch == INITIAL_EPOCH && sender.may_open_session();
         let fetch = FullFetch::new(call, &request, sender, opens_session);
@@ -107,6 +108,7 @@ fn nearer(call: &Call<'_>, rack: &str) -> Box<[BrokerId]> {
     let is_near = |broker: &metadata::Broker| !broker.fenced && broker.rack.as_deref() == Some(rack);
     let near: Box<[BrokerId]> =
         cluster.brokers().filter(|(broker, _)| is_near(broker)).map(|(broker, _)| broker.id).collect();
+    // A consumer in the leader's rack gains nothing from a follower, whose high watermark lags.
     if near.contains(&call.node.config.node_id) { Box::default() } else { near }
 }
 

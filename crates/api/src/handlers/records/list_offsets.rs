@@ -63,14 +63,14 @@ enum LookupState {
 }
 
 /// The sender of a ListOffsets request.
-struct Requester {
+struct ListOffsetsSender {
     /// The id of the follower, or a negative number for a client.
     replica_id: i32,
     /// `true` if the client reads only records of committed transactions.
     reads_committed: bool,
 }
 
-impl Requester {
+impl ListOffsetsSender {
     /// Returns the end up to which the sender reads partitions.
     fn end(&self) -> ReadEnd {
         match self.replica_id {
@@ -93,13 +93,17 @@ struct FoundOffset {
 /// Responds with an offset for each requested partition: at once, or after the lookups by timestamp.
 pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Outbox) -> Handled {
     let is_level_valid = matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED);
+    // A follower that had to pause could fall out of sync.
     if request.replica_id >= 0 {
         call.exempt_node();
     }
-    let reader =
-        Requester { replica_id: request.replica_id, reads_committed: request.isolation_level == READ_COMMITTED };
+    let reader = ListOffsetsSender {
+        replica_id: request.replica_id,
+        reads_committed: request.isolation_level == READ_COMMITTED,
+    };
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
+        // Before the lookup, so that the error doesn't tell a denied client whether the topic exists.
         let checked = authorization.check(Operation::Describe, Resource::topic(topic.name));
         let lookup = |(index, partition): (i32, Option<ListOffsetsPartition>)| {
             let valid = checked.and_then(|()| partition.filter(|_| is_level_valid).ok_or(ErrorCode::INVALID_REQUEST));
@@ -143,7 +147,7 @@ fn unique(topic: &ListOffsetsTopic<'_>) -> Vec<(i32, Option<ListOffsetsPartition
 /// `reader` sent the request.
 fn look_up(
     call: &Call<'_>,
-    reader: &Requester,
+    reader: &ListOffsetsSender,
     topic: &str,
     requested: &ListOffsetsPartition,
 ) -> Result<LookupState, ErrorCode> {
@@ -164,11 +168,13 @@ fn look_up(
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
         EARLIEST => earliest(),
         MAX_TIMESTAMP if version >= 7 => Ok(LookupState::MaxTimestamp(Arc::clone(partition), end)),
+        // Without tiered storage, the whole log is local.
         EARLIEST_LOCAL if version >= 8 => earliest(),
         // The broker has no tiered storage.
         LATEST_TIERED if version >= 9 => Ok(LookupState::Done(None)),
         EARLIEST_PENDING_UPLOAD if version >= 11 => Ok(LookupState::Done(None)),
         0.. => Ok(LookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
+        // Apache Kafka's error for a special timestamp that the request's version doesn't have.
         _ => Err(ErrorCode::UNSUPPORTED_VERSION),
     }
 }

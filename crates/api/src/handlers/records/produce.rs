@@ -2,12 +2,12 @@
 //! (KIP-516).
 //!
 //! The Produce requests of one turn take these steps together:
-//! 1. [`gather`] decodes each request and checks its batches, before any lock is taken;
+//! 1. [`decode`] decodes each request and checks its batches, before any lock is taken;
 //! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition;
-//! 3. [`open`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
+//! 3. [`decompress`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;
-//! 6. [`wait`] delays the responses until the records are on the disk or on other replicas, where an acknowledgement guarantees that.
+//! 6. [`wait_for_acks`] delays the responses until the records are on the disk or on other replicas, where an acknowledgement guarantees that.
 //!
 //! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool.
 
@@ -35,7 +35,7 @@ use append::{PartitionAppend, TurnAppends};
 pub use decode::BatchContext;
 use requests::{ProduceRequests, StateAfterAppend, TurnRequest, settle};
 
-/// The Produce requests of one turn, which is one read from a connection. Their batches are appended together.
+/// The Produce requests of one turn. Their batches are appended together.
 #[derive(Default)]
 pub struct ProduceTurn<'f> {
     requests: ProduceRequests<'f>,
@@ -66,12 +66,13 @@ impl<'f> ProduceTurn<'f> {
         if self.requests.is_empty() {
             return Ok(None);
         }
+        // Before the append: no marker would ever end a transaction in a partition that its coordinator doesn't know (KIP-890).
         if !self.appends.verifications.is_empty() && !verify_transactions::enrol_at_once(node, &mut self.appends) {
             let ProduceTurn { requests, appends } = std::mem::take(self);
             return Ok(Some(verify_transactions::append_when_verified(node, requests, appends)));
         }
-        if self.appends.has_unopened()
-            && let Some(reserved) = offload::reserve_or_open(node, &mut self.appends)?
+        if self.appends.needs_decompression()
+            && let Some(reserved) = offload::reserve_or_decompress(node, &mut self.appends)?
         {
             let ProduceTurn { requests, appends } = std::mem::take(self);
             return Ok(Some(offload::append_on_pool(node, requests, appends, reserved)));
@@ -94,6 +95,7 @@ impl<'f> ProduceTurn<'f> {
         let StateAfterAppend { all_decided, close_reason } = settle(requests, &appended);
         let waits = |request: &TurnRequest<'_>| request.waits(&appended);
         let first_waiting = if all_decided { None } else { requests.iter().position(waits) };
+        // Responses leave in the order of the requests, so all behind the first waiting one wait, too.
         let ready = first_waiting.unwrap_or(requests.len());
         requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
         if ready < requests.len() {

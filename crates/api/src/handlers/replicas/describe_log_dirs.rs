@@ -32,11 +32,11 @@ type DescribedLog = DescribeLogDirsPartition<'static>;
 struct RequestedDir {
     dir: Arc<LogDir>,
     is_cordoned: bool,
-    topics: Vec<DirTopic>,
+    topics: Vec<TopicLogsInDir>,
 }
 
 /// The logs of one topic in one log directory that a DescribeLogDirs request wants described.
-struct DirTopic {
+struct TopicLogsInDir {
     name: Arc<str>,
     open: Vec<Arc<Partition>>,
     /// The unfinished copies of logs that are moving to this log directory.
@@ -73,7 +73,7 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
         return Handled::Done;
     }
     let work = move || {
-        let mut budget = SegmentBudget(SEGMENTS_MAX);
+        let mut budget = PageCacheQueryBudget(SEGMENTS_MAX);
         describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition))
     };
     let respond = move |dirs: Vec<DescribedDir>, outbox: &mut Outbox| respond(responder, &dirs, outbox);
@@ -81,9 +81,9 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
 }
 
 /// The number of segments that a DescribeLogDirs request may still look up in the page cache.
-struct SegmentBudget(usize);
+struct PageCacheQueryBudget(usize);
 
-impl SegmentBudget {
+impl PageCacheQueryBudget {
     /// Subtracts `segments` from the budget. Returns `false` and subtracts nothing if fewer are left, so that smaller logs may
     /// still fit.
     fn try_take(&mut self, segments: usize) -> bool {
@@ -110,7 +110,7 @@ fn requested_dirs(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Vec<
 }
 
 /// Returns the logs in `dir`, by topic: those that the client requested, or all if `requested` is `None`.
-fn topics_in(dir: &Arc<LogDir>, call: &Call<'_>, requested: Option<&RequestedTopics<'_>>) -> Vec<DirTopic> {
+fn topics_in(dir: &Arc<LogDir>, call: &Call<'_>, requested: Option<&RequestedTopics<'_>>) -> Vec<TopicLogsInDir> {
     let copies = call.node.cluster.log_dir_moves.moving_to(dir);
     match requested {
         None => call.view.topics().filter_map(|topic| topic_in(dir, topic, None, &copies)).collect(),
@@ -128,18 +128,18 @@ fn topic_in(
     topic: &HostedTopic,
     only: Option<&BTreeSet<i32>>,
     copies: &[Arc<LogDirMove>],
-) -> Option<DirTopic> {
+) -> Option<TopicLogsInDir> {
     let is_requested = |partition: &Partition| only.is_none_or(|indexes| indexes.contains(&partition.index().0));
     let is_here = |partition: &&Arc<Partition>| Arc::ptr_eq(partition.dir(), dir) && is_requested(partition);
     let open: Vec<_> = topic.open_partitions().filter(is_here).cloned().collect();
     let copies = copies.iter().filter(|copy| copy.topic_id == topic.id && is_requested(&copy.partition));
     let copies: Vec<_> = copies.map(|copy| future_log(copy)).collect();
     let is_empty = open.is_empty() && copies.is_empty();
-    (!is_empty).then(|| DirTopic { name: Arc::clone(&topic.name), open, copies })
+    (!is_empty).then(|| TopicLogsInDir { name: Arc::clone(&topic.name), open, copies })
 }
 
 fn describe(dirs: Vec<RequestedDir>, mut log: impl FnMut(&Partition) -> DescribedLog) -> Vec<DescribedDir> {
-    let mut partitions = |topic: &DirTopic| {
+    let mut partitions = |topic: &TopicLogsInDir| {
         let open = topic.open.iter().map(|partition| log(partition));
         open.chain(topic.copies.iter().cloned()).collect()
     };
@@ -218,7 +218,7 @@ fn with_compaction(described: DescribedLog, partition: &Partition) -> DescribedL
 
 /// Describes a log with the number of its bytes in the page cache. The number is -1 if the log exceeds the budget or the system
 /// cannot report it.
-fn log_with_cache(partition: &Partition, budget: &mut SegmentBudget) -> DescribedLog {
+fn log_with_cache(partition: &Partition, budget: &mut PageCacheQueryBudget) -> DescribedLog {
     let reader = partition.reader();
     let is_in_budget = budget.try_take(reader.segment_count());
     // An error comes from the disk or from a lack of file descriptors. The next read of the log reports it.
@@ -257,9 +257,9 @@ mod tests {
 
     #[test]
     fn a_log_larger_than_the_rest_of_the_budget_leaves_it_to_smaller_ones() {
-        let mut budget = SegmentBudget(10);
+        let mut budget = PageCacheQueryBudget(10);
         let taken = [4, 7, 5, 2, 1, 1, 0].map(|segments| budget.try_take(segments));
         assert_eq!(taken, [true, false, true, false, true, false, true]);
-        assert!(!SegmentBudget(SEGMENTS_MAX).try_take(usize::MAX));
+        assert!(!PageCacheQueryBudget(SEGMENTS_MAX).try_take(usize::MAX));
     }
 }

@@ -15,7 +15,7 @@ const ANY: i8 = 1;
 /// Checks that there is an authorizer, and that the client may change ACLs.
 ///
 /// # Errors
-/// The error for every rule in the request.
+/// The error for every ACL in the request.
 pub fn check_may_alter(call: &Call<'_>) -> Result<(), KafkaError> {
     if call.view.authorizer().is_none() {
         return Err(KafkaError::new(ErrorCode::SECURITY_DISABLED, NO_AUTHORIZER));

@@ -42,6 +42,7 @@ fn new_token(
         (Some(kind), Some(name)) if !name.is_empty() => principal(kind, name)?,
         _ => requester.clone(),
     };
+    // Only a token for another user needs an ACL (KIP-373).
     if owner != requester {
         let user = Resource { kind: ResourceType::User, name: owner.as_str() };
         call.authorization().check(Operation::CreateTokens, user)?;
@@ -53,6 +54,7 @@ fn new_token(
     let max_timestamp = now_ms.saturating_add(lifetime_ms.min(times.max_lifetime_ms));
     let token_id = random_id(&call.node.rng).to_string();
     let hmac = delegation.new_hmac(&token_id);
+    // The record has no secret: each node derives it from the id and `delegation.token.secret.key`.
     let token = DelegationTokenRecord {
         owner: owner.as_str().into(),
         requester: requester.as_str().into(),

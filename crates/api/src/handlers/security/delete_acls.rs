@@ -48,7 +48,7 @@ pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outb
     })
 }
 
-/// Returns the part of the response for one filter: the rules that it has removed, or an error.
+/// Returns the part of the response for one filter: the ACLs that it has removed, or an error.
 fn result<'r>(deleted: Result<&'r [Arc<Acl>], &'r KafkaError>) -> DeleteAclsFilterResult<'r> {
     match deleted {
         Ok(acls) => DeleteAclsFilterResult {

@@ -53,7 +53,7 @@ fn fields<'r>(request: &DescribeAclsRequest<'r>) -> DeleteAclsFilter<'r> {
     }
 }
 
-/// Describes rules that are all about the same resource.
+/// Describes ACLs that are all about the same resource.
 fn described<'r>(acls: &[&'r Arc<Acl>]) -> DescribeAclsResource<'r> {
     let first = acls[0];
     let description = |acl: &&'r Arc<Acl>| AclDescription {

@@ -18,6 +18,7 @@ use crate::node::Node;
 /// Kafka's error for the client.
 pub fn delegation<'c>(call: &Call<'c>) -> Result<&'c TokenSecrets, ErrorCode> {
     let connection = call.connection;
+    // Otherwise the holder of a token could outlast it by making new ones (KIP-48).
     if connection.is_delegated.get() || *connection.principal.borrow() == Principal::anonymous() {
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
@@ -31,7 +32,7 @@ pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<TokenCh
     Ok(TokenChange::Move { id, by, to_ms })
 }
 
-/// Has the controller change a token, and writes that to the audit log. `rights` are those of the client. Returns the time at which the
+/// Has the controller change a token, and writes that to the audit log. Returns the time at which the
 /// token ends, in milliseconds since 1970.
 pub async fn alter(
     node: &Node,

@@ -35,6 +35,7 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
         if authorization.check_topic_or_cluster(Operation::Create, &topic.name).is_err() {
             return Err(KafkaError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."));
         }
+        // After the authorization, so that only partitions that may be created use up the quota (KIP-599).
         if request.validate_only { Ok(()) } else { mutations.spend(partitions(topic, call.node)) }
     };
     let (mut allowed, mut refused) = (Vec::new(), Vec::new());
@@ -121,6 +122,7 @@ impl<'r> TopicResult<'r> {
         version: i16,
     ) -> TopicResult<'r> {
         let described = |created: &'r CreatedTopic| {
+            // Permission to create a topic doesn't include reading its configs (KIP-525).
             let may_read = authorization.may(Operation::DescribeConfigs, Resource::topic(&creation.name));
             let configs = (version >= CONFIGS_FROM && may_read).then(|| layers.new_topic(&created.configs));
             (created, configs)

@@ -32,6 +32,7 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
         return Handled::Done;
     }
     let (selectors, mut refused) = check(call, selectors);
+    // After the authorization, so that denied topics don't use up the quota (KIP-599).
     let selectors = within_quota(call, selectors, &mut refused);
     let (node, authorization, client) =
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
@@ -52,7 +53,7 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     })
 }
 
-/// The answer for one topic of a DeleteTopics request.
+/// The result for one topic of a DeleteTopics request.
 struct TopicResult {
     /// The topic: deleted, or as the request selects it.
     topic: TopicSelector,
@@ -93,6 +94,7 @@ fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>,
             }
             Some((_, Err(code))) => Some(code),
         };
+        // A client that knows only the id learns the name only if it may describe the topic.
         let known =
             name.filter(|name| authorization.may(Operation::Describe, Resource::topic(name))).map(str::to_owned);
         match code {

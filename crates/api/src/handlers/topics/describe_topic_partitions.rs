@@ -34,7 +34,8 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
     let partitions_left = request.response_partition_limit.clamp(1, PAGE_MAX);
     let cluster = ListenerView::new(call.view, call.node, call.connection.listener);
     let authorization = call.authorization();
-    let mut page = Page { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
+    let mut page =
+        ResponsePage { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
     let mut names = names(image, &request);
     names.retain(|name| *name >= start.0);
     let refused = refuse(&mut names, &authorization, request.topics.is_empty());
@@ -94,7 +95,7 @@ fn refuse<'n>(
 }
 
 /// The content of one DescribeTopicPartitions response.
-struct Page<'i> {
+struct ResponsePage<'i> {
     cluster: ListenerView<'i>,
     authorization: &'i ClientAuthorization,
     topics: Vec<DescribeTopicPartitionsResponseTopic<'i>>,
@@ -104,7 +105,7 @@ struct Page<'i> {
     next: Option<Cursor<'i>>,
 }
 
-impl<'i> Page<'i> {
+impl<'i> ResponsePage<'i> {
     /// Adds the topic's partitions from the index `first` on to the page. Returns `false` and sets `next` when the page is full.
     fn add(&mut self, name: &'i str, first: i32) -> bool {
         if self.partitions_left == 0 {

@@ -24,6 +24,7 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
         Err(error_code) => return reject(call, &request, error_code, outbox),
     };
     let query = MetadataQuery::new(call, &request, topics);
+    // Before version 4 a client can't forbid the creation.
     let may_create = call.version() < 4 || request.allow_auto_topic_creation;
     let missing = if may_create { auto_create::missing_topics(call, &query) } else { Vec::new() };
     let (missing, refused) = query.creatable(missing);

@@ -45,6 +45,7 @@ pub fn handle(call: &Call<'_>, request: AddOffsetsToTxnRequest<'_>, outbox: &mut
 async fn add(node: &Node, id: &str, producer: ProducerIdentity, group: &str) -> Result<(), ErrorCode> {
     // Producers look for the coordinator of the group only after this request.
     if node.coordinators.groups.partition_of(group).is_none() {
+        // A request at the wrong coordinator must not create the topic.
         node.coordinators.transactions.shard_of(id)?;
         create_internal_topic(node, OFFSETS_TOPIC).await;
     }

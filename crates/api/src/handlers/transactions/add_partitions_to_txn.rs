@@ -33,16 +33,17 @@ struct PartitionsToAdd {
     producer: ProducerIdentity,
     verify_only: bool,
     partitions: TransactionPartitions,
-    /// The rights of the client. A broker has checked those of its client before.
+    /// The authorization of the client. It allows everything for a broker, which has authorized its own client before.
     authorization: ClientAuthorization,
 }
 
 /// The result of each partition, by topic.
-type Results = Vec<(Arc<str>, Vec<(i32, ErrorCode)>)>;
+type PartitionErrorCodes = Vec<(Arc<str>, Vec<(i32, ErrorCode)>)>;
 
 /// Adds partitions to transactions, and responds when that is safe.
 pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
     let (is_of_broker, authorization) = (call.version() >= OF_BROKERS_FROM, call.authorization());
+    // These versions skip the ACLs of transactional ids and topics, so only brokers may send them (KIP-890).
     if is_of_broker && let Err(error_code) = authorization.check(Operation::ClusterAction, Resource::CLUSTER) {
         call.respond(outbox, &AddPartitionsToTxnResponse { error_code, ..Default::default() });
         return Handled::Done;
@@ -107,7 +108,7 @@ fn partitions(topics: &Array<'_, AddPartitionsToTxnTopic<'_>>) -> TransactionPar
     partitions
 }
 
-fn topic_results(results: &Results) -> Array<'_, AddPartitionsToTxnTopicResult<'_>> {
+fn topic_results(results: &PartitionErrorCodes) -> Array<'_, AddPartitionsToTxnTopicResult<'_>> {
     results
         .iter()
         .map(|(name, partitions)| AddPartitionsToTxnTopicResult {
@@ -124,7 +125,7 @@ fn topic_results(results: &Results) -> Array<'_, AddPartitionsToTxnTopicResult<'
 }
 
 impl PartitionsToAdd {
-    async fn run(&self, node: &Node, is_of_broker: bool, version: i16) -> Results {
+    async fn run(&self, node: &Node, is_of_broker: bool, version: i16) -> PartitionErrorCodes {
         let id = &self.transactional_id;
         if let Err(code) = self.authorization.check(Operation::Write, Resource::transactional_id(id)) {
             return self.results(|_, _| code);
@@ -137,6 +138,7 @@ impl PartitionsToAdd {
             true => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             false => unknown(&view, topic, index),
         };
+        // As in Apache Kafka, all partitions are added or none.
         if self.results(invalid).iter().any(|(_, of)| of.iter().any(is_failed)) {
             return self.results(|topic, index| match invalid(topic, index) {
                 ErrorCode::NONE => ErrorCode::OPERATION_NOT_ATTEMPTED,
@@ -164,7 +166,7 @@ impl PartitionsToAdd {
         topics.filter(|topic| !may(topic)).collect()
     }
 
-    async fn verify(&self, node: &Node) -> Result<Results, ErrorCode> {
+    async fn verify(&self, node: &Node) -> Result<PartitionErrorCodes, ErrorCode> {
         let id = &self.transactional_id;
         let read = node.coordinators.transactions.shard_of(id)?.read(|state| match state.verify(id, self.producer) {
             Ok(transaction) => self.results(|topic, index| match transaction.has_partition(topic, index) {
@@ -173,13 +175,14 @@ impl PartitionsToAdd {
             }),
             Err(code) => self.results(|_, _| code),
         });
+        // The partition's leader appends on this result, so it must survive a change of coordinator.
         let results = read?.committed().await?;
         let codes: Vec<ErrorCode> = results.iter().flat_map(|(_, of)| of.iter().map(|(_, code)| *code)).collect();
         node.coordinators.transactions.confirm(id, codes).await?;
         Ok(results)
     }
 
-    fn results(&self, code: impl Fn(&str, i32) -> ErrorCode) -> Results {
+    fn results(&self, code: impl Fn(&str, i32) -> ErrorCode) -> PartitionErrorCodes {
         let topic = |(topic, partitions): (&Arc<str>, &std::collections::BTreeSet<i32>)| {
             (Arc::clone(topic), partitions.iter().map(|index| (*index, code(topic, *index))).collect())
         };

@@ -35,6 +35,7 @@ pub fn handle(call: &Call<'_>, request: EndTxnRequest<'_>, outbox: &mut Outbox) 
     let has_own_epochs = call.version() >= OWN_EPOCHS_FROM;
     Handled::later(async move {
         let sender = TransactionSender { transactional_id: &id, producer, has_own_epochs };
+        // When the epochs of a producer id are used up, the next transaction needs a new id (KIP-890).
         let fresh = async || fresh_producer_id(&node).await;
         let end = node
             .coordinators

@@ -21,6 +21,7 @@ const FENCED_FROM: i16 = 4;
 /// Responds with an unused id for an idempotent producer, or with the id and next epoch of a transactional one.
 pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut Outbox) -> Handled {
     let responder = call.responder();
+    // A producer that bumps its epoch sends both, and a new one neither (KIP-360).
     let lacks_id_or_epoch = (request.producer_id == -1) != (request.producer_epoch == -1);
     let is_invalid = request.transactional_id.is_some_and(str::is_empty) || lacks_id_or_epoch;
     let is_valid = if is_invalid { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) };
@@ -29,6 +30,7 @@ pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut 
         return Handled::Done;
     }
     let node = Arc::clone(call.node);
+    // An idempotent producer has no coordinator: any broker gives it a new id, also for an epoch bump.
     let Some(id) = request.transactional_id else {
         if let Some(id) = node.cluster.producer_ids.take() {
             respond(&responder, Ok(ProducerIdentity { id, epoch: ProducerEpoch(0) }), outbox);
@@ -53,7 +55,7 @@ pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut 
     })
 }
 
-/// Checks that the client may write with the transactional id. Without one, it needs the right to write to at least one topic, or
+/// Checks that the client may write with the transactional id. Without one, it needs permission to write to at least one topic, or
 /// IDEMPOTENT_WRITE, which clusters had before.
 fn check(authorization: &ClientAuthorization, transactional_id: Option<&str>) -> Result<(), ErrorCode> {
     match transactional_id {

@@ -28,7 +28,7 @@ const ADDS_FROM: i16 = 5;
 const LOADING_FROM: i16 = 2;
 
 /// The name of a topic, with the result of each partition.
-type Results = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
+type PartitionErrorCodes = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
 
 /// Stores the offsets until the transaction ends, and responds when that is safe.
 pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> Handled {
@@ -55,7 +55,7 @@ pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mu
     })
 }
 
-async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientAuthorization) -> Results {
+async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientAuthorization) -> PartitionErrorCodes {
     let request: TxnOffsetCommitRequest<'_> =
         wire::decode_body(Reader::new(bytes), version).expect("the request was decoded before");
     let view = node.view().clone();
@@ -63,6 +63,7 @@ async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientA
     let missing = |topic: &str, index: i32| {
         let exists = view.image().topic(topic).is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
         let missing = (!exists).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        // A denial comes first, so that the client doesn't learn whether the topic exists.
         refused.get(topic).copied().or(missing)
     };
     let existing: Array<'_, _> = request
@@ -88,6 +89,7 @@ async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientA
         ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < LOADING_FROM => ErrorCode::COORDINATOR_NOT_AVAILABLE,
         code => code,
     });
+    // The coordinator has one code for each partition that it got, in the order of the request.
     let mut codes = stored.iter().flatten().copied();
     let mut result = |topic: &str, index: i32| {
         let code = missing(topic, index).or(stored.as_ref().err().copied()).or_else(|| codes.next());
@@ -119,13 +121,14 @@ async fn store(
     }
     let shard = node.coordinators.groups.shard_of_group(request.group_id)?;
     shard.check_writable()?;
+    // Before the write: without a marker, the offsets would stay pending for ever (KIP-890).
     enrol(node, view, &shard, request, version).await?;
     let producer = identity(request.producer_id, request.producer_epoch);
     let ran = shard.run_in_transaction(producer, |state, step| state.txn_offset_commit(step, request))?;
     ran.committed().await
 }
 
-/// Lets the producer write to the partition of `__consumer_offsets` that stores the group.
+/// Verifies that the transaction has the partition of `__consumer_offsets` that stores the group.
 async fn enrol(
     node: &Node,
     view: &View,
@@ -151,6 +154,7 @@ async fn enrol(
         ErrorCode::NETWORK_EXCEPTION | ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         }
+        // Older producers don't know the code.
         ErrorCode::TRANSACTION_ABORTABLE if version < 4 => ErrorCode::INVALID_TXN_STATE,
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
         code => code,

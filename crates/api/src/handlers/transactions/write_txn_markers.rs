@@ -22,12 +22,13 @@ use crate::call::{Call, Handled};
 const COORDINATORS: (&str, &str) = ("ottla-transactions-", "-txn-marker-sender");
 
 /// The results by producer id, topic and partition.
-type Results = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>>;
+type MarkerErrorCodes = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>>;
 
-/// Writes the markers, and responds when they are safe. The sender needs the rights of a node or of somebody who alters the cluster.
+/// Writes the markers, and responds when they are safe. The sender needs CLUSTER_ACTION or ALTER on the cluster.
 pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> Handled {
     let (node, now, responder) = (call.node, Timestamp(call.node.clock.now_ms()), call.responder());
     let authorization = call.authorization();
+    // `may` first, so that a broker, which needs only CLUSTER_ACTION, causes no denial in the logs.
     let checked = match authorization.may(Operation::Alter, Resource::CLUSTER) {
         true => Ok(()),
         false => authorization.check(Operation::ClusterAction, Resource::CLUSTER),
@@ -35,6 +36,7 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
     if !is_from_coordinator(call, &authorization) {
         note_topics(&authorization, &request);
     }
+    // All markers are written before the first wait, so that their partitions replicate at the same time.
     let mut written = Vec::new();
     for marker in &request.markers {
         let end = end_of(&marker);
@@ -47,10 +49,12 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
             }
         }
     }
-    let mut results: Results = request.markers.iter().map(|marker| (marker.producer_id, BTreeMap::new())).collect();
+    let mut results: MarkerErrorCodes =
+        request.markers.iter().map(|marker| (marker.producer_id, BTreeMap::new())).collect();
     Handled::later(async move {
         for (producer, topic, index, marked) in written {
             let committed = match marked {
+                // The coordinator never sends an acknowledged marker again, so it must survive a change of leader.
                 Ok(marked) => marked.committed().await,
                 Err(code) => Err(code),
             };

@@ -35,13 +35,13 @@ pub struct FullFetch {
     opens_session: bool,
     /// The index of the listener at which the request arrived. The response may contain addresses of that listener.
     listener: usize,
-    registrations: Registrations,
+    registrations: WaiterRegistrations,
 }
 
 /// The registrations of a parked fetch with its partitions, whose changes wake it, each with the end that the fetch waits for. Dropping
 /// them withdraws them.
 #[derive(Default)]
-struct Registrations(Vec<(Arc<Partition>, ReadEnd, WaiterId)>);
+struct WaiterRegistrations(Vec<(Arc<Partition>, ReadEnd, WaiterId)>);
 
 struct TopicFetch {
     topic: FetchedTopic,
@@ -78,7 +78,7 @@ impl FullFetch {
             responder,
             opens_session,
             listener: call.connection.listener,
-            registrations: Registrations::default(),
+            registrations: WaiterRegistrations::default(),
         }
     }
 
@@ -124,6 +124,7 @@ impl FullFetch {
         });
         let uses_topic_ids = self.responder.version() >= TOPIC_IDS_FROM;
         let is_other_broker = |id| id != node.config.node_id && node.view().image().broker(id).is_some();
+        // Followers have room of their own for sessions, which a client must not get by sending a replica id.
         let owner = match &self.sender {
             FetchClient::Follower(follower) if is_other_broker(follower.id) => SessionOwner::Follower,
             _ => SessionOwner::Consumer,
@@ -156,6 +157,7 @@ impl ParkableFetch for FullFetch {
 
     fn register(&mut self, cx: &Context<'_>) {
         let mut registrations = std::mem::take(&mut self.registrations);
+        // Each attempt registers anew, and waiters of earlier attempts would pile up in idle partitions.
         registrations.withdraw();
         for fetch in self.partitions() {
             let (Ok(partition), end) = (&fetch.partition, fetch.request.end) else { continue };
@@ -176,6 +178,7 @@ impl ParkableFetch for FullFetch {
         let view;
         let mut node_endpoints = Array::EMPTY;
         if result.parts.iter().any(|read| leader_hints::is_named_beside(self.responder.version(), read.error_code)) {
+            // The latest view, because the leader may have changed while the fetch was parked (KIP-951).
             view = node.view();
             let responses = self.topics.iter().zip(&mut partitions);
             let named = responses
@@ -186,16 +189,18 @@ impl ParkableFetch for FullFetch {
             FetchableTopicResponse { topic: topic.name(), topic_id: topic.id(), partitions: Array::Slice(partitions) }
         });
         let topics: SmallVec<[FetchableTopicResponse<'_>; 1]> = topics.collect();
+        // Only now, because a session remembers what this response tells the client about each partition.
         let session_id = if self.opens_session { self.open_session(node, &result) } else { 0 };
         let response =
             FetchResponse { session_id, responses: Array::Slice(&topics), node_endpoints, ..Default::default() };
+        // In the order of the response: each range fills the next place that the encoder leaves for records.
         let files = result.parts.iter().filter_map(|read| read.records.clone());
         self.responder.respond_with_files(outbox, &response, files);
         self.count_sent(&result);
     }
 }
 
-impl Registrations {
+impl WaiterRegistrations {
     fn withdraw(&mut self) {
         for (partition, end, ticket) in self.0.drain(..) {
             partition.waiters(end).into_iter().for_each(|waiters| waiters.withdraw(ticket));
@@ -203,7 +208,7 @@ impl Registrations {
     }
 }
 
-impl Drop for Registrations {
+impl Drop for WaiterRegistrations {
     fn drop(&mut self) {
         self.withdraw();
     }

@@ -61,6 +61,7 @@ pub fn resume(
         sessions.close(session.id());
         return Ok(SessionFetchKind::Closed);
     };
+    // The session may have been evicted since it was found. The client then begins again with a full fetch.
     if !sessions.touch(session.id(), call.node.clock.now_ms(), size) {
         return Err(ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
     }
@@ -87,6 +88,7 @@ impl IncrementalFetch {
         match is_expired || result.is_response_due(&self.limits) {
             _ if result.needs_disk => ReadAttempt::NeedsDisk,
             true if !is_expired && result.has_only_offsets(&self.limits) => ReadAttempt::OnlyOffsets,
+            // Only a completing attempt takes the changes: the session counts them as sent from then on.
             true => ReadAttempt::Complete(IncrementalResponse::Changes(partitions.take_changes(result, &self.sender))),
             false => ReadAttempt::Incomplete,
         }
@@ -100,6 +102,7 @@ impl ParkableFetch for IncrementalFetch {
     /// Makes one attempt to read the session's partitions: under the lock of the session, or with the partitions checked out if
     /// the read may block on the disk.
     fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<IncrementalResponse> {
+        // Before the read, so that the session keeps its changes for a later fetch.
         if self.responder.is_in_debt() {
             return ReadAttempt::Complete(IncrementalResponse::InDebt);
         }
@@ -109,6 +112,7 @@ impl ParkableFetch for IncrementalFetch {
                 self.session.with_partitions(self.next_epoch, read)
             }
             ReadMode::MayBlock => {
+                // An event loop may need the session's lock, so it must not be held while the disk is read.
                 let checked_out = self.session.check_out(self.next_epoch);
                 checked_out.map(|mut checked_out| self.read(&mut checked_out.partitions, is_expired, mode))
             }

@@ -110,6 +110,7 @@ async fn complete<F: ParkableFetch>(
     loop {
         state = match state {
             WaitState::Parked => {
+                // The metric counts the fetch once, however often it returns to this state.
                 parked.get_or_insert_with(|| WaitingRequest::begin(ApiKey::FETCH));
                 match poll_fn(|cx| poll_cached(&mut fetch, &mut deadline, cx)).await {
                     Some(data) => return Ok((fetch, data)),
@@ -156,6 +157,7 @@ fn poll_cached<F: ParkableFetch>(
     deadline: &mut Deadline,
     cx: &mut Context<'_>,
 ) -> Poll<Option<F::Data>> {
+    // Before the attempt, so that an expired fetch completes with whatever it finds.
     let is_expired = deadline.is_expired(cx);
     if !is_expired {
         // Registers before it reads, so that no change is missed.

@@ -1,4 +1,4 @@
-//! Appends the batches from the Produce requests of a turn, partition by partition: the third step
+//! Appends the batches from the Produce requests of a turn, partition by partition: the fourth step
 //! of Produce.
 
 use std::collections::HashMap;
@@ -74,15 +74,16 @@ pub struct PartitionAppend {
 
 impl<'f> TurnAppends<'f> {
     /// Adds a batch that has passed [`record::validate`] to those that [`TurnAppends::append_all`] will append together. If the
-    /// `rules` of the topic demand that the batch is decompressed and checked, does so now and returns the refusal if a check
-    /// fails, or leaves it to [`TurnAppends::open_all`] if it would keep the event loop busy for too long.
+    /// `rules` of the topic demand that the batch is decompressed and checked, does so now and returns the error if a check
+    /// fails, or leaves it to [`TurnAppends::decompress_all`] if it would keep the event loop busy for too long.
     pub fn add(
         &mut self,
         partition: &Arc<Partition>,
         mut batch: ProducedBatch<'f>,
         rules: &Rules,
     ) -> Result<BatchPosition, BatchError> {
-        let is_ready = decompress::open_on_loop(&mut batch, rules, &mut self.loop_work, &mut self.faults, partition)?;
+        let is_ready =
+            decompress::decompress_on_loop(&mut batch, rules, &mut self.loop_work, &mut self.faults, partition)?;
         let attributes = batch.header().attributes;
         let append_time = if attributes.is_log_append_time() { rules.now } else { Timestamp::NONE };
         let append = self.index_of(partition, rules.now);
@@ -96,7 +97,7 @@ impl<'f> TurnAppends<'f> {
     }
 
     /// Returns whether batches have to be decompressed and checked before [`TurnAppends::append_all`].
-    pub fn has_unopened(&self) -> bool {
+    pub fn needs_decompression(&self) -> bool {
         !self.unread.is_empty()
     }
 
@@ -123,7 +124,7 @@ impl<'f> TurnAppends<'f> {
 
     /// Decompresses and checks the batches that need it, which may take long. Refuses those that exceed `max_bytes` of
     /// uncompressed records in all. Stops and returns `false` as soon as `is_wanted` returns `false`.
-    pub fn open_all(&mut self, max_bytes: usize, is_wanted: impl Fn() -> bool) -> bool {
+    pub fn decompress_all(&mut self, max_bytes: usize, is_wanted: impl Fn() -> bool) -> bool {
         let mut bytes_left = max_bytes;
         for (position, rules) in self.unread.drain(..) {
             if !is_wanted() {
@@ -131,8 +132,9 @@ impl<'f> TurnAppends<'f> {
             }
             let PartitionBatches { partition, batches, .. } = &mut self.partitions[position.append];
             let batch = &mut batches[position.batch];
-            let opened = decompress::open_fully(batch, &rules, &mut bytes_left, &mut self.faults, partition);
-            if let Err(refusal) = opened {
+            let decompressed =
+                decompress::decompress_fully(batch, &rules, &mut bytes_left, &mut self.faults, partition);
+            if let Err(refusal) = decompressed {
                 self.partitions[position.append].refuse(position.batch, refusal);
             }
         }
@@ -168,6 +170,7 @@ impl<'f> TurnAppends<'f> {
         found.unwrap_or_else(|| {
             let index = self.partitions.len();
             self.partitions.push(PartitionBatches::new(partition, now));
+            // When the limit is first passed, the map also gets all earlier partitions.
             let missing = if index < LINEAR_SEARCH_MAX { index..index } else { self.indexes.len()..index + 1 };
             self.indexes.extend(missing.map(|index| (address(&self.partitions[index].partition), index)));
             index
@@ -205,8 +208,10 @@ impl PartitionBatches<'_> {
 
     fn append(&mut self) -> PartitionAppend {
         let refused = std::mem::take(&mut self.refused);
+        // Rejected batches stayed until now, because each `BatchPosition` is an index into `batches`.
         remove_all(&mut self.batches, refused.iter().map(|(index, _)| *index));
         let mut outcomes = Outcomes::with_capacity(self.batches.len());
+        // One call for all batches, so that the turn takes the partition's lock once.
         let ack_point = self.partition.append(&self.batches, self.now, &mut outcomes);
         if let Err(PartitionAppendError::Log(AppendError::StorageFull)) = &ack_point {
             self.partition.needs_successor();
@@ -230,14 +235,17 @@ impl PartitionAppend {
     /// Returns the offset and time of the batch at `position` in the log, or the reason why it isn't there.
     pub fn outcome(&self, position: BatchPosition) -> Result<StoredBatch, BatchError> {
         let refused_before = self.refused.partition_point(|(index, _)| *index < position.batch);
+        // A batch's own error comes before that of the append, in which it had no part.
         if let Some((_, refusal)) = self.refused.get(refused_before).filter(|(index, _)| *index == position.batch) {
             return Err(refusal.clone());
         }
         if let Err(failure) = &self.ack_point {
             return Err(append_failure(failure).into());
         }
+        // The log has seen only the batches that were not rejected.
         match &self.outcomes[position.batch - refused_before] {
             AppendOutcome::Appended { base_offset } => {
+                // With `CreateTime` the response must have -1, or the producer would report this time for its records.
                 let pool_append_time = self.pool_append_time.filter(|_| position.append_time != Timestamp::NONE);
                 let append_time = pool_append_time.unwrap_or(position.append_time);
                 Ok(StoredBatch { base_offset: *base_offset, append_time })
@@ -250,21 +258,21 @@ impl PartitionAppend {
         }
     }
 
-    /// Returns `Ok` when the batches may be acknowledged to a producer that needs this `safety`, an error when
+    /// Returns `Ok` when the batches may be acknowledged to a producer that needs this `required_acks`, an error when
     /// they never will be, and `None` while neither is known. A failed append counts as `Ok`, because each batch reports it.
-    pub fn acknowledgement(&self, safety: RequiredAcks) -> Option<Result<(), PartitionAppendError>> {
-        let Some(point) = self.ack_point(safety) else { return Some(Ok(())) };
+    pub fn acknowledgement(&self, required_acks: RequiredAcks) -> Option<Result<(), PartitionAppendError>> {
+        let Some(point) = self.ack_point(required_acks) else { return Some(Ok(())) };
         let reached = self.partition.acknowledgement(&point)?;
         // The records are committed, but fewer replicas than the producer relies on have them now.
-        let has_too_few = || safety == RequiredAcks::InSync && self.partition.check_in_sync().is_err();
+        let has_too_few = || required_acks == RequiredAcks::InSync && self.partition.check_in_sync().is_err();
         Some(reached.and_then(|()| if has_too_few() { Err(PartitionAppendError::TooFewInSync) } else { Ok(()) }))
     }
 
     /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs
-    /// this `safety`; `None` when the append failed.
-    pub fn ack_point(&self, safety: RequiredAcks) -> Option<AckPoint> {
+    /// this `required_acks`; `None` when the append failed.
+    pub fn ack_point(&self, required_acks: RequiredAcks) -> Option<AckPoint> {
         let point = self.ack_point.as_ref().ok()?;
-        Some(safety.ack_point(*point, &self.partition))
+        Some(required_acks.ack_point(*point, &self.partition))
     }
 }
 

@@ -65,13 +65,13 @@ impl BatchError {
         refusal.by_log_of(partition)
     }
 
-    /// Returns the refusal of a batch that doesn't continue the sequence of its idempotent producer.
+    /// Returns the error for a batch that doesn't continue the sequence of its idempotent producer.
     pub fn out_of_sequence(error: &SequenceError, partition: &Partition) -> BatchError {
         let error = sequence_failure(error);
         BatchError { sends_message: false, sends_log_start: true, ..error.into() }.by_log_of(partition)
     }
 
-    /// Returns the refusal of a batch that is in the log, but didn't become as safe as its producer wants. `base_offset` and `append_time`
+    /// Returns the error for a batch that is in the log, but didn't become as safe as its producer wants. `base_offset` and `append_time`
     /// are those that an acknowledgement would have reported. Apache Kafka's response has them, too, and no message.
     pub fn unsafe_batch(
         failure: &PartitionAppendError,
@@ -88,7 +88,7 @@ impl BatchError {
         BatchError { base_offset, append_time, ..refusal.by_log_of(partition) }
     }
 
-    /// Adds the log start offset of `partition` to the refusal if the response contains it.
+    /// Adds the log start offset of `partition` to the error if the response contains it.
     fn by_log_of(self, partition: &Partition) -> BatchError {
         let log_start_offset = if self.sends_log_start { partition.log_start_offset() } else { Offset(-1) };
         BatchError { log_start_offset, ..self }

@@ -39,7 +39,7 @@ pub struct BatchContext<'t> {
     /// `true` when the client's software is known to write the correct largest timestamp to the header of each batch, so that the
     /// broker need not read the records to find it.
     pub has_right_headers: bool,
-    /// The rights of the client that has sent the request.
+    /// The authorization of the client that has sent the request.
     pub authorization: ClientAuthorization,
     /// The limits of the client; `None` without limits.
     pub limits: Option<Arc<ClientLimits>>,
@@ -68,9 +68,9 @@ pub fn request<'f>(
         TurnTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
     });
     let topics = topics.collect();
-    let timeout = fields.safety.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
+    let timeout = fields.required_acks.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
     let (responder, listener) = (Responder::new(header).limited(context.limits.clone()), context.listener);
-    Ok(TurnRequest { responder, listener, acks: request.acks, safety: fields.safety, timeout, topics })
+    Ok(TurnRequest { responder, listener, acks: request.acks, required_acks: fields.required_acks, timeout, topics })
 }
 
 fn gather<'f>(
@@ -81,7 +81,8 @@ fn gather<'f>(
     appends: &mut TurnAppends<'f>,
 ) -> Result<BatchPosition, BatchError> {
     let partition = topic.as_ref().map_err(KafkaError::clone)?.partition(PartitionIndex(data.index))?;
-    fields.safety.check(partition, context.view.image(), context.node)?;
+    // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.
+    fields.required_acks.check(partition, context.view.image(), context.node)?;
     let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
     let rules = Rules { headers_are_right: context.has_right_headers, ..partition.rules(context.now) };
     let batch = record::validate(records, &rules)
@@ -92,6 +93,7 @@ fn gather<'f>(
         return appends.add(partition, batch, &rules);
     };
     let (id, epoch, first_sequence) = (header.producer_id, header.producer_epoch, producer.first_sequence(&header));
+    // Before the coordinator is asked, so that the append notices a marker that arrives in between (KIP-890).
     let enrolment = partition.begin_enrolment(id, epoch, first_sequence, context.now);
     let enrolment = enrolment.map_err(|error| BatchError::out_of_sequence(&error, partition))?;
     let position = appends.add(partition, batch, &rules)?;
@@ -105,16 +107,17 @@ fn gather<'f>(
 /// The fields of a Produce request on which the checks of its batches depend.
 struct RequestFields<'r> {
     version: i16,
-    safety: RequiredAcks,
+    required_acks: RequiredAcks,
     transactional_id: Option<&'r str>,
 }
 
 impl<'r> RequestFields<'r> {
-    fn new(request: &ProduceRequest<'r>, version: i16, safety: RequiredAcks) -> RequestFields<'r> {
-        RequestFields { version, safety, transactional_id: request.transactional_id }
+    fn new(request: &ProduceRequest<'r>, version: i16, required_acks: RequiredAcks) -> RequestFields<'r> {
+        RequestFields { version, required_acks, transactional_id: request.transactional_id }
     }
 
     fn check_attributes(&self, attributes: Attributes) -> Result<(), KafkaError> {
+        // Without the id, neither the ACLs nor the coordinator could be asked about the transaction.
         if attributes.is_transactional() && self.transactional_id.is_none() {
             return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED.into());
         }
@@ -161,10 +164,12 @@ fn find_topic<'v>(
     version: i16,
 ) -> Result<&'v HostedTopic, KafkaError> {
     if version >= TOPIC_IDS_FROM {
+        // ACLs name topics, so an id has to be resolved first.
         let topic = view.topic_by_id(data.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         authorization.check(Operation::Write, Resource::topic(&topic.name))?;
         return Ok(topic);
     }
+    // Before the lookup, so that the error doesn't tell a denied client whether the topic exists.
     authorization.check(Operation::Write, Resource::topic(data.name))?;
     view.topic(data.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
 }
@@ -176,7 +181,7 @@ mod tests {
     #[test]
     fn transactions_and_zstd_are_checked_against_the_request() {
         let refused = |attributes, version, transactional_id| {
-            let fields = RequestFields { version, safety: RequiredAcks::InSync, transactional_id };
+            let fields = RequestFields { version, required_acks: RequiredAcks::InSync, transactional_id };
             fields.check_attributes(Attributes(attributes)).err().map(|error| error.code)
         };
         let code = |attributes, version| refused(attributes, version, None);

@@ -1,7 +1,7 @@
-//! Opens batches, which means to decompress and read their records before the append: the second step of Produce.
+//! Decompresses batches and checks their records before the append: the third step of Produce.
 //!
-//! A batch is opened when its header doesn't say enough (see [`Rules::must_open`]), and recompressed when the topic's
-//! `compression.type` is neither `producer` nor the codec of the batch. An event loop opens small batches itself;
+//! A batch is decompressed when its header doesn't say enough (see [`Rules::must_open`]), and recompressed when the topic's
+//! `compression.type` is neither `producer` nor the codec of the batch. An event loop decompresses small batches itself;
 //! [`offload`](super::offload) has the rest.
 
 use partitions::partition::Partition;
@@ -9,8 +9,7 @@ use record::{CodecError, Compression, FaultBudget, Invalid, ProducedBatch, Rules
 
 use super::batch_error::BatchError;
 
-/// The largest number of bytes of uncompressed records that the event loop recompresses for one turn (one read from a
-/// connection). The slowest codec takes a few milliseconds for them.
+/// The largest number of bytes of uncompressed records that the event loop recompresses for one turn. The slowest codec takes a few milliseconds for them.
 const LOOP_BYTES_MAX: usize = 128 << 10;
 /// The factor by which reading compressed records is faster than recompressing them, each with its slowest codec.
 const READS_PER_RECOMPRESSION: usize = 8;
@@ -25,7 +24,7 @@ pub struct DecompressionWork(usize);
 
 /// Decompresses and checks `batch` if `rules` demand that. Returns `false` and leaves the batch as it is when that would keep the
 /// event loop busy for too long, together with the `work` that it has done for the same turn already.
-pub fn open_on_loop(
+pub fn decompress_on_loop(
     batch: &mut ProducedBatch<'_>,
     rules: &Rules,
     work: &mut DecompressionWork,
@@ -42,10 +41,12 @@ pub fn open_on_loop(
         return Ok(false);
     }
     let mut bytes_left = bytes_max;
-    let opened = record::open(batch, rules, &mut bytes_left);
+    let decompressed = record::open(batch, rules, &mut bytes_left);
+    // A failed attempt counts, too: it has kept the event loop busy.
     work.0 += (bytes_max - bytes_left).div_ceil(bytes_per_work);
-    match opened {
+    match decompressed {
         Ok(()) => Ok(true),
+        // Too large only for the event loop. The batch gets another attempt, with the limit of a request.
         Err(Invalid::Compressed(CodecError::TooLarge { .. })) => Ok(false),
         Err(invalid) => Err(BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition)),
     }
@@ -59,13 +60,13 @@ fn has_slow_codec(rules: &Rules) -> bool {
 
 /// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `bytes_left`, and refuses the
 /// batch if they exceed it.
-pub fn open_fully(
+pub fn decompress_fully(
     batch: &mut ProducedBatch<'_>,
     rules: &Rules,
     bytes_left: &mut usize,
     faults: &mut FaultBudget,
     partition: &Partition,
 ) -> Result<(), BatchError> {
-    let opened = record::open(batch, rules, bytes_left);
-    opened.map_err(|invalid| BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition))
+    let decompressed = record::open(batch, rules, bytes_left);
+    decompressed.map_err(|invalid| BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition))
 }

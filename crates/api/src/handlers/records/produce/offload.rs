@@ -21,7 +21,7 @@ use crate::node::Node;
 ///
 /// # Errors
 /// There is no memory, and recompressing the batches on the event loop would take too long. The connection has to close.
-pub fn reserve_or_open(
+pub fn reserve_or_decompress(
     node: &Node,
     appends: &mut TurnAppends<'_>,
 ) -> Result<Option<OwnedSemaphorePermit>, CloseReason> {
@@ -30,7 +30,7 @@ pub fn reserve_or_open(
         if appends.must_recompress() {
             return Err("too many batches wait to be recompressed; the producer has to send this request again".into());
         }
-        appends.open_all(node.config.max_request_bytes as usize, || true);
+        appends.decompress_all(node.config.max_request_bytes as usize, || true);
     }
     Ok(reserved)
 }
@@ -44,18 +44,22 @@ pub fn append_on_pool(
     reserved: OwnedSemaphorePermit,
 ) -> PendingResponse {
     let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
+    // The batches borrow the connection's read buffer, which is reused after the turn.
     let mut appends = appends.into_owned();
     let (done, appended) = oneshot::channel();
     let has_acks_0 = requests.iter().any(|request| request.acks == 0);
     let (node, responding) = (Arc::clone(node), Arc::clone(node));
+    // A task of its own, because the future below is dropped with the connection, and `acks=0` must still append.
     tokio::task::spawn_local(async move {
         let turn = node.clients.recompression_budget.pool_turn().await;
         // The limit of an uncompressed request.
         let max_bytes = node.config.max_request_bytes as usize;
         let clock = node.clock.clone();
         node.pools.general.run(Box::new(move || {
+            // The budget stays reserved until the job ends, even if the connection closes before.
             let _held = (reserved, turn);
-            if appends.open_all(max_bytes, || has_acks_0 || !done.is_closed()) {
+            if appends.decompress_all(max_bytes, || has_acks_0 || !done.is_closed()) {
+                // Other batches may have been appended meanwhile, with later times than that of this turn.
                 appends.set_pool_append_time(Timestamp(clock.now_ms()));
                 // Fails when the connection has closed.
                 let _ = done.send(appends.append_all());

@@ -19,7 +19,7 @@ pub struct TurnVerifications(pub Vec<RequestVerifications>);
 
 /// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the transaction.
 pub struct RequestVerifications {
-    /// The question to the coordinator of the producer.
+    /// The request to the producer's coordinator.
     pub verification: Verification,
     /// The position of the batch for each partition in `verification`, in order.
     pub batches: Vec<BatchPosition>,
@@ -73,6 +73,7 @@ impl TurnVerifications {
                 request.batches.push(batch);
             }
             None => {
+                // Older producers have sent AddPartitionsToTxn themselves, so their partitions are only verified (KIP-890).
                 let (transactional_id, adds) = (transactional_id.into(), version >= ADDS_FROM);
                 let verification =
                     Verification { transactional_id, producer: identity, adds, partitions: vec![partition] };

@@ -33,7 +33,7 @@ pub struct TurnRequest<'n> {
     /// replicas in sync have them for -1.
     pub acks: i16,
     /// The replicas that must have the batches before the acknowledgement.
-    pub safety: RequiredAcks,
+    pub required_acks: RequiredAcks,
     /// The longest time that the producer wants to wait for the acknowledgement.
     pub timeout: Duration,
     /// The topics of the Produce request, in its order.
@@ -60,14 +60,13 @@ pub struct TurnPartition {
 
 /// The state of one produced batch on its way to the log.
 pub enum BatchState {
-    /// The batch is valid, and waits to be appended together with the others that came with the same read from the connection.
+    /// The batch is valid, and waits to be appended together with the others of its turn.
     Gathered(BatchPosition),
     /// The batch is in the log of its partition.
     Stored {
         /// The offset and time of the batch, for the response.
         batch: StoredBatch,
-        /// The index of the batch's partition among all partitions that got batches in the same turn (one read from a
-        /// connection).
+        /// The index of the batch's partition among all partitions that got batches in the same turn.
         append: usize,
     },
     /// The batch isn't in the log, or may not be there after a power failure. The producer gets an error.
@@ -89,6 +88,7 @@ pub fn settle(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend]) ->
         request.settle(appended);
     }
     let all_decided = refuse_unsafe(requests, appended, false);
+    // As in Apache Kafka, a closed connection is what makes a producer with `acks=0` refresh its metadata.
     let failed = requests.iter().find_map(TurnRequest::unanswerable_error);
     let close_reason = failed.map(|error| format!("a produce request with acks=0 failed: {error}").into());
     StateAfterAppend { all_decided, close_reason }
@@ -119,12 +119,12 @@ impl TurnRequest<'_> {
 
     /// Refuses batches as [`refuse_unsafe`] does, for this Produce request only.
     fn refuse_unsafe(&mut self, appended: &[PartitionAppend], is_over: bool) -> bool {
-        let (safety, mut all_decided) = (self.safety, true);
+        let (required_acks, mut all_decided) = (self.required_acks, true);
         let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
         for state in self.batches_mut() {
             let BatchState::Stored { append, batch } = state else { continue };
             let PartitionAppend { partition, .. } = &appended[*append];
-            match appended[*append].acknowledgement(safety).or_else(timed_out) {
+            match appended[*append].acknowledgement(required_acks).or_else(timed_out) {
                 Some(Ok(())) => {}
                 Some(Err(failure)) => {
                     let (base_offset, append_time) = (batch.base_offset, batch.append_time);
@@ -148,11 +148,10 @@ impl TurnRequest<'_> {
 
     /// Returns whether the response to this Produce request has to wait until the records are safe.
     pub fn waits(&self, appended: &[PartitionAppend]) -> bool {
-        self.appends().any(|append| appended[append].acknowledgement(self.safety).is_none())
+        self.appends().any(|append| appended[append].acknowledgement(self.required_acks).is_none())
     }
 
-    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn
-    ///. There are none if the request has `acks=0`, and so no response.
+    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn. There are none if the request has `acks=0`, and so no response.
     pub fn appends(&self) -> impl Iterator<Item = usize> {
         let stored = self.batches().filter_map(|state| match state {
             BatchState::Stored { append, .. } => Some(*append),
@@ -172,6 +171,7 @@ impl TurnRequest<'_> {
         let mut partitions: SmallVec<[_; 1]> = topics().map(|topic| topic.responses(appended)).collect();
         let view;
         let mut node_endpoints = Array::EMPTY;
+        // The latest view, because that of the turn may still name this node as the leader.
         if self.batches().any(BatchState::is_for_other_leader) {
             view = node.view();
             let mut leaders = CurrentLeaders::new(ListenerView::new(&view, node, self.listener));
@@ -192,8 +192,8 @@ impl TurnRequest<'_> {
     pub fn into_owned(self) -> TurnRequest<'static> {
         let owned = |topic: TurnTopic<'_>| TurnTopic { name: Cow::Owned(topic.name.into_owned()), ..topic };
         let topics = self.topics.into_iter().map(owned).collect();
-        let TurnRequest { responder, listener, acks, safety, timeout, .. } = self;
-        TurnRequest { responder, listener, acks, safety, timeout, topics }
+        let TurnRequest { responder, listener, acks, required_acks, timeout, .. } = self;
+        TurnRequest { responder, listener, acks, required_acks, timeout, topics }
     }
 
     fn batches(&self) -> impl Iterator<Item = &BatchState> {

@@ -27,10 +27,11 @@ pub enum RequiredAcks {
 }
 
 impl RequiredAcks {
-    /// Returns the safety for a request with these `acks` that arrives at `node` now.
+    /// Returns the requirement for a request with these `acks` that arrives at `node` now.
     pub fn of(acks: i16, node: &Node) -> RequiredAcks {
         match acks {
             -1 => RequiredAcks::InSync,
+            // Without a lease another broker may lead already, and records that only this one has would be truncated.
             1 if !node.cluster.peers.lease().is_held(&node.clock) => RequiredAcks::Followers,
             _ => RequiredAcks::Leader,
         }
@@ -41,7 +42,7 @@ impl RequiredAcks {
         if self == RequiredAcks::Followers { wanted.min(FOLLOWERS_TIMEOUT) } else { wanted }
     }
 
-    /// Returns the state that `partition` must reach for this safety. `committed` is the state in which all replicas in
+    /// Returns the state that `partition` must reach for this requirement. `committed` is the state in which all replicas in
     /// sync have the records.
     pub fn ack_point(self, committed: AckPoint, partition: &Partition) -> AckPoint {
         match self {

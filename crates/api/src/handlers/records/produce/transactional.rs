@@ -13,6 +13,7 @@ pub fn check(request: &ProduceRequest<'_>, authorization: &ClientAuthorization) 
     let mut first = None;
     for topic in &request.topic_data {
         for producer in topic.partition_data.iter().filter_map(|partition| producer(&partition)) {
+            // Once for the request, and only if it has a transactional batch, as in Apache Kafka.
             if first.is_none() {
                 authorization.check(Operation::Write, Resource::transactional_id(id))?;
             }

@@ -1,4 +1,4 @@
-//! Lets producers begin transactions: before the first batch of a transaction enters a partition, the producer's coordinator must know
+//! Verifies transactions (KIP-890), the second step of Produce: before the first batch of a transaction enters a partition, the producer's coordinator must know
 //! that the partition belongs to the transaction.
 
 use std::sync::Arc;
@@ -42,8 +42,8 @@ pub fn append_when_verified(
             let answers = node.coordinators.transactions.enrol(&request.verification).await;
             apply(&request, &answers, &mut appends);
         }
-        if appends.has_unopened() {
-            match offload::reserve_or_open(&node, &mut appends) {
+        if appends.needs_decompression() {
+            match offload::reserve_or_decompress(&node, &mut appends) {
                 Ok(None) => {}
                 Ok(Some(reserved)) => return offload::append_on_pool(&node, requests, appends, reserved).await,
                 Err(reason) => return LateResponse::Close(reason),
@@ -76,6 +76,7 @@ fn refusal(request: &RequestVerifications, code: ErrorCode) -> KafkaError {
         ErrorCode::TRANSACTION_ABORTABLE if request.version < ABORTABLE_FROM => {
             KafkaError::new(ErrorCode::INVALID_TXN_STATE, "the partition was not added to the transaction")
         }
+        // PRODUCER_FENCED belongs to responses of the coordinator; Produce keeps the older code (KIP-588).
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH.into(),
         code => code.into(),
     }

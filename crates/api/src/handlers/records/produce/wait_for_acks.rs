@@ -1,5 +1,5 @@
 //! Delays Produce responses until the records are safe, where an acknowledgement guarantees that: on the disk of this node, or on all
-//! replicas in sync. This is the fifth step of Produce.
+//! replicas in sync. This is the last step of Produce.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -36,18 +36,20 @@ pub fn respond_when_safe(
         _waiting: WaitingRequest::begin(ApiKey::PRODUCE),
     };
     Box::pin(async move {
-        let lacks_lease = requests.iter().any(|request| request.safety == RequiredAcks::Followers);
+        let lacks_lease = requests.iter().any(|request| request.required_acks == RequiredAcks::Followers);
         let appended = tokio::select! {
             biased;
             appended = &mut safe => appended,
             () = node.cluster.peers.lease().held(&node.clock), if lacks_lease => {
-                for request in requests.iter_mut().filter(|request| request.safety == RequiredAcks::Followers) {
-                    request.safety = RequiredAcks::SameLeader;
+                // With the lease back, `acks=1` needs no followers any more, if this node still leads.
+                for request in requests.iter_mut().filter(|request| request.required_acks == RequiredAcks::Followers) {
+                    request.required_acks = RequiredAcks::SameLeader;
                 }
                 safe.missing = ack_points(&requests, &safe.appended);
                 (&mut safe).await
             }
         };
+        // The wait may have ended by its timeout or by a change of leader, so each batch is checked again.
         refuse_unsafe(&mut requests, &appended, true);
         let write = Box::new(move |outbox: &mut Outbox| {
             requests.iter().for_each(|request| request.respond(&appended, &node, outbox));
@@ -64,7 +66,7 @@ fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppend]) -> V
     let mut points = Vec::new();
     for request in requests {
         for append in request.appends() {
-            let point = appended[append].ack_point(request.safety).map(|point| (append, point));
+            let point = appended[append].ack_point(request.required_acks).map(|point| (append, point));
             points.extend(point.filter(|point| !points.contains(point)));
         }
     }

@@ -34,11 +34,13 @@ pub fn create_then_respond(
     Handled::later(async move {
         let mut failures = create(&node, missing).await;
         failures.extend(refused);
+        // The latest view, because that of the request lacks the new topics.
         move |outbox: &mut Outbox| query.respond(&node, &node.view(), &failures, outbox)
     })
 }
 
 async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
+    // Internal topics have their own partition counts and configs, not the broker's defaults.
     let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(|name| is_internal(name));
     let mut failures = Vec::new();
     for name in internal {

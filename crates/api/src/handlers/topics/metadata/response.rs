@@ -116,7 +116,7 @@ impl MetadataQuery {
         }
     }
 
-    /// Describes a topic that the request names. A client without the right to describe it doesn't learn from the error that it exists.
+    /// Describes a topic that the request names. A client without permission to describe it doesn't learn from the error that it exists.
     fn requested_topic<'v>(
         &'v self,
         cluster: ListenerView<'v>,
