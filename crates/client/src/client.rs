@@ -26,7 +26,7 @@ const CREATING_TOPIC_TRIES: u32 = 30;
 /// A client of one cluster. Clones are cheap and share connections.
 #[derive(Clone)]
 pub struct Client {
-    shared: Arc<Shared>,
+    shared: Arc<SharedClientState>,
     /// The address that gets the requests which any broker could take; `None` for any broker that can be reached.
     pinned: Option<Arc<Address>>,
 }
@@ -42,13 +42,13 @@ pub enum ClientError {
     Request(#[from] RequestError),
 }
 
-struct Shared {
+struct SharedClientState {
     config: ClientConfig,
     /// The settings for all connections, which follow from `config`.
     connecting: ConnectOptions,
     bootstrap: Vec<Address>,
-    slots: Mutex<HashMap<(Address, Purpose), Arc<ConnectionSlot>>>,
-    known: Mutex<KnownCluster>,
+    slots: Mutex<HashMap<(Address, ConnectionPurpose), Arc<ConnectionSlot>>>,
+    known: Mutex<MetadataCache>,
     clock: Clock,
     rng: Rng,
 }
@@ -56,17 +56,17 @@ struct Shared {
 /// The purpose of a connection. Kafka responds in order, so a Fetch that waits for records would delay all requests behind it;
 /// therefore fetches have a connection of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Purpose {
+enum ConnectionPurpose {
     Requests,
     Fetches,
 }
 
 /// The connection to one address for one purpose. The task that opens the connection holds the lock, so that other tasks wait for
 /// the same connection.
-type ConnectionSlot = AsyncMutex<SlotState>;
+type ConnectionSlot = AsyncMutex<ConnectionState>;
 
 #[derive(Default)]
-enum SlotState {
+enum ConnectionState {
     #[default]
     NotYet,
     Open(Arc<Connection>),
@@ -76,14 +76,14 @@ enum SlotState {
 }
 
 #[derive(Default)]
-struct KnownCluster {
+struct MetadataCache {
     brokers: HashMap<BrokerId, Address>,
     topics: HashMap<String, Arc<Topic>>,
     /// The address that gets the requests for any broker, as long as a broker has it.
     preferred: Option<Address>,
 }
 
-impl KnownCluster {
+impl MetadataCache {
     /// Returns the addresses of all brokers, the preferred one first.
     fn addresses(&self) -> Vec<Address> {
         let mut addresses: Vec<Address> = self.brokers.values().cloned().collect();
@@ -156,7 +156,7 @@ impl Client {
         login: Option<Sasl>,
         tls: Option<Tls>,
     ) -> Result<Client, AddressError> {
-        let shared = Shared {
+        let shared = SharedClientState {
             connecting: config.connecting(Protection { tls, sasl: login }),
             config,
             bootstrap: Address::parse_list(bootstrap)?,
@@ -320,17 +320,17 @@ impl Client {
 
     /// Returns the connection to a broker for all requests but Fetch.
     pub(crate) async fn broker_connection(&self, id: BrokerId) -> Result<Arc<Connection>, ConnectError> {
-        self.connection(&self.address_of(id)?, Purpose::Requests).await
+        self.connection(&self.address_of(id)?, ConnectionPurpose::Requests).await
     }
 
     /// Returns the connection to a broker for Fetch requests, on which consumers wait for records.
     pub(crate) async fn fetch_connection(&self, id: BrokerId) -> Result<Arc<Connection>, ConnectError> {
-        self.connection(&self.address_of(id)?, Purpose::Fetches).await
+        self.connection(&self.address_of(id)?, ConnectionPurpose::Fetches).await
     }
 
     /// Returns the connection to the broker at `address` for all requests but Fetch.
     pub(crate) async fn connection_to(&self, address: &Address) -> Result<Arc<Connection>, ConnectError> {
-        self.connection(address, Purpose::Requests).await
+        self.connection(address, ConnectionPurpose::Requests).await
     }
 
     /// Opens a new connection to the broker at `address`, which only the caller uses.
@@ -360,14 +360,14 @@ impl Client {
     /// then the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Arc<Connection>, ConnectError> {
         if let Some(address) = &self.pinned {
-            return self.connection(address, Purpose::Requests).await;
+            return self.connection(address, ConnectionPurpose::Requests).await;
         }
         // The bootstrap addresses come last: they lead to the cluster when all known brokers have moved.
         let mut addresses = self.known().addresses();
         addresses.extend(self.shared.bootstrap.iter().cloned());
         let mut first_error = None;
         for address in &addresses {
-            match self.connection(address, Purpose::Requests).await {
+            match self.connection(address, ConnectionPurpose::Requests).await {
                 Ok(connection) => {
                     self.known().preferred = Some(address.clone());
                     return Ok(connection);
@@ -387,15 +387,15 @@ impl Client {
         }
     }
 
-    async fn connection(&self, address: &Address, purpose: Purpose) -> Result<Arc<Connection>, ConnectError> {
+    async fn connection(&self, address: &Address, purpose: ConnectionPurpose) -> Result<Arc<Connection>, ConnectError> {
         // The map's lock ends with this line, so that a slow connect delays only the users of this slot.
         let slot = Arc::clone(lock(&self.shared.slots).entry((address.clone(), purpose)).or_default());
         let begun = Instant::now();
         let mut slot = slot.lock().await;
         match &*slot {
-            SlotState::Open(connection) if connection.is_open() => return Ok(Arc::clone(connection)),
+            ConnectionState::Open(connection) if connection.is_open() => return Ok(Arc::clone(connection)),
             // Tasks that waited for a failed attempt share its error, instead of each waiting for a timeout in turn.
-            SlotState::Failed(at, error) if *at >= begun || at.elapsed() < self.config().retry_backoff => {
+            ConnectionState::Failed(at, error) if *at >= begun || at.elapsed() < self.config().retry_backoff => {
                 return Err(error.clone());
             }
             _ => {}
@@ -404,17 +404,17 @@ impl Client {
         match self.open_connection(address).await {
             Ok(connection) => {
                 let connection = Arc::new(connection);
-                *slot = SlotState::Open(Arc::clone(&connection));
+                *slot = ConnectionState::Open(Arc::clone(&connection));
                 Ok(connection)
             }
             Err(error) => {
-                *slot = SlotState::Failed(Instant::now(), error.clone());
+                *slot = ConnectionState::Failed(Instant::now(), error.clone());
                 Err(error)
             }
         }
     }
 
-    fn known(&self) -> MutexGuard<'_, KnownCluster> {
+    fn known(&self) -> MutexGuard<'_, MetadataCache> {
         lock(&self.shared.known)
     }
 }

@@ -25,9 +25,9 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::topic_partition::no_such_partition;
 use crate::{Client, RequestError, TopicPartition};
-use fetch_session::Session;
+use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
-use task_result::TaskResult;
+use task_result::ConsumerTaskResult;
 
 pub use config::{ConsumerConfig, Reset, Start};
 pub use record::{ConsumerRecord, Damage, PollError};
@@ -42,14 +42,14 @@ pub struct Consumer {
     partitions: Vec<PartitionReader>,
     next_token: u64,
     /// The background tasks that send the consumer's requests. They go on when [`Consumer::next`] is cancelled.
-    tasks: JoinSet<TaskResult>,
+    tasks: JoinSet<ConsumerTaskResult>,
     /// The leaders that have not yet responded to the consumer's last Fetch request. Each gets at most one at a time.
     fetching_from: Vec<BrokerId>,
     /// The topics whose metadata is being requested, so that it is not requested twice at a time.
     looking_up: Vec<Arc<str>>,
     /// The time at which the consumer next requests the metadata of all its topics again.
     refresh: Instant,
-    sessions: HashMap<BrokerId, Session>,
+    sessions: HashMap<BrokerId, FetchSession>,
     /// The index of the partition with which the last round of Fetch requests began. The next round begins with another one.
     first: usize,
     /// The tokens of the partition readers that have batches to decode, in the order of arrival.

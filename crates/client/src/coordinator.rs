@@ -10,4 +10,4 @@ pub use offsets::CommittedOffset;
 pub(crate) use offsets::{
     Membership, check_partitions, commit as commit_offsets, fetch as fetch_offsets, partition_outcomes,
 };
-pub(crate) use requests::Coordinator;
+pub(crate) use requests::CoordinatorClient;

@@ -34,11 +34,11 @@ use record::Offset;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 
-use crate::coordinator::{CommittedOffset, Coordinator, Membership, offsets};
+use crate::coordinator::{CommittedOffset, CoordinatorClient, Membership, offsets};
 use crate::{Client, Consumer, ConsumerRecord, RequestError, Start, TopicPartition};
 use config::Subscription;
-use member_state::CallerStep;
-use shared_state::{PollGuard, Shared};
+use member_state::RebalanceStep;
+use shared_state::{PollGuard, SharedMemberState};
 
 pub use config::{Assignor, GroupConfig, GroupProtocol};
 pub use error::GroupError;
@@ -66,7 +66,7 @@ pub enum GroupEvent {
 pub struct GroupConsumer {
     consumer: Consumer,
     config: GroupConfig,
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemberState>,
     /// The last offset of each partition that was queued for a commit or was committed before. A position that has not changed
     /// since is not committed again, unless its commit has failed
     /// ([`MemberState::is_uncommitted`](member_state::MemberState::is_uncommitted)).
@@ -85,7 +85,7 @@ impl Client {
 
 impl GroupConsumer {
     pub(crate) fn new(client: Client, config: GroupConfig) -> GroupConsumer {
-        let shared = Arc::new(Shared::new(client.clone(), &config));
+        let shared = Arc::new(SharedMemberState::new(client.clone(), &config));
         let member = tokio::spawn(member_task::run(Arc::clone(&shared), config.clone()));
         tokio::spawn(committer::run(Arc::clone(&shared)));
         if let Some(interval) = config.auto_commit {
@@ -191,8 +191,8 @@ impl GroupConsumer {
                 self.queue_positions(None);
             }
             match step {
-                Some(CallerStep::Add(partitions)) => return Ok(Some(self.add(partitions))),
-                Some(CallerStep::Announce(partitions)) => {
+                Some(RebalanceStep::Add(partitions)) => return Ok(Some(self.add(partitions))),
+                Some(RebalanceStep::Announce(partitions)) => {
                     partitions.iter().for_each(|partition| {
                         self.consumer.pause(partition);
                     });
@@ -201,7 +201,7 @@ impl GroupConsumer {
                     self.shared.has_news.store(true, Ordering::Release);
                     return Ok(Some(GroupEvent::Revoked(partitions)));
                 }
-                Some(CallerStep::GiveUp(partitions)) => {
+                Some(RebalanceStep::GiveUp(partitions)) => {
                     if self.config.auto_commit.is_some() {
                         // Before `remove`, which drops the positions.
                         self.queue_positions(Some(&partitions));
@@ -210,7 +210,7 @@ impl GroupConsumer {
                     self.shared.update(member_state::MemberState::give_up);
                 }
                 // No commit: another member may have read on already.
-                Some(CallerStep::Drop(partitions)) => {
+                Some(RebalanceStep::Drop(partitions)) => {
                     self.remove(&partitions);
                     self.shared.update(|_| ());
                     return Ok(Some(GroupEvent::Lost(partitions)));
@@ -341,7 +341,7 @@ impl GroupConsumer {
     }
 
     /// Returns the coordinator of the group and the member's present identity; `None` while the consumer is not a member.
-    pub(crate) fn member(&self) -> Option<(&Coordinator, Membership)> {
+    pub(crate) fn member(&self) -> Option<(&CoordinatorClient, Membership)> {
         let membership = self.shared.with_state(|state| state.membership.clone())?;
         Some((&self.shared.coordinator, membership))
     }

@@ -26,8 +26,8 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
 use crate::Client;
-use accumulator::{NewRecord, Queues};
-use shared_state::Shared;
+use accumulator::{NewRecord, RecordAccumulator};
+use shared_state::SharedProducerState;
 
 pub(crate) use batch::ProducerIdentity;
 pub use config::{Acks, ProducerConfig};
@@ -40,14 +40,14 @@ pub(crate) use transaction::TransactionScope;
 /// still delivered, as long as the runtime lives. [`Producer::flush`] and [`Producer::close`] wait for that.
 #[derive(Clone)]
 pub struct Producer {
-    shared: Arc<Shared>,
-    _open: Arc<OpenProducer>,
+    shared: Arc<SharedProducerState>,
+    _open: Arc<ProducerCloseGuard>,
 }
 
 /// Closes the queues of a producer when its last clone is dropped, so that no further records are taken.
-struct OpenProducer(Arc<Shared>);
+struct ProducerCloseGuard(Arc<SharedProducerState>);
 
-impl Drop for OpenProducer {
+impl Drop for ProducerCloseGuard {
     fn drop(&mut self) {
         self.0.queues().close();
         self.0.work.notify_one();
@@ -56,10 +56,10 @@ impl Drop for OpenProducer {
 
 /// Counts a caller that waits for room in the producer's buffer, until it is dropped. Meanwhile batches do not linger, because no
 /// further records can join them.
-struct BufferWaiter<'a>(&'a Shared);
+struct BufferWaiter<'a>(&'a SharedProducerState);
 
 impl BufferWaiter<'_> {
-    fn begin(shared: &Shared) -> BufferWaiter<'_> {
+    fn begin(shared: &SharedProducerState) -> BufferWaiter<'_> {
         shared.queues().buffer_waiters += 1;
         shared.work.notify_one();
         BufferWaiter(shared)
@@ -97,11 +97,11 @@ impl Producer {
     fn start(client: Client, config: ProducerConfig, transaction: Option<Arc<TransactionScope>>) -> Producer {
         // A permit stands for a byte, and tokio takes at most `u32::MAX` permits at a time.
         let buffer_bytes = config.buffer_bytes.min(Semaphore::MAX_PERMITS).min(u32::MAX as usize);
-        let mut queues = Queues::new(&config);
+        let mut queues = RecordAccumulator::new(&config);
         if let Some(transaction) = &transaction {
             queues.set_identity(transaction.identity);
         }
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(SharedProducerState {
             queues: Mutex::new(queues),
             room: Semaphore::new(buffer_bytes),
             config: ProducerConfig { buffer_bytes, ..config },
@@ -110,7 +110,7 @@ impl Producer {
             client,
         });
         tokio::spawn(sender::run(Arc::clone(&shared)));
-        Producer { _open: Arc::new(OpenProducer(Arc::clone(&shared))), shared }
+        Producer { _open: Arc::new(ProducerCloseGuard(Arc::clone(&shared))), shared }
     }
 
     /// Adds a record to a batch of its partition. Waits while the buffer is full. Requests the metadata of the topic before its
@@ -124,7 +124,7 @@ impl Producer {
     /// The topic does not exist, the record is too large, or the producer is closed; or during [`ProducerConfig::max_block`]
     /// the buffer stayed full or the topic did not get the partition that the record names. The record was not taken.
     pub async fn send(&self, record: ProducerRecord<'_>) -> Result<Delivery, SendError> {
-        let Shared { client, config, room, work, .. } = &*self.shared;
+        let SharedProducerState { client, config, room, work, .. } = &*self.shared;
         let len = record.len();
         if len > config.buffer_bytes {
             return Err(SendError::TooLarge { len, buffer_bytes: config.buffer_bytes });

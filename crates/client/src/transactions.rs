@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::coordinator::Coordinator;
+use crate::coordinator::CoordinatorClient;
 use crate::producer::{ProducerIdentity, TransactionScope};
 use crate::{
     Client, CommittedOffset, Delivery, GroupConsumer, Producer, ProducerConfig, ProducerRecord, RequestError,
@@ -41,18 +41,18 @@ impl Default for TransactionConfig {
 /// that is open, and later calls of this one fail ([`TransactionError::is_fenced`]).
 pub struct TransactionalProducer {
     client: Client,
-    coordinator: Arc<Coordinator>,
+    coordinator: Arc<CoordinatorClient>,
     config: TransactionConfig,
     identity: ProducerIdentity,
     /// `true` if each transaction gets an epoch of its own from the cluster: level 2 of `transaction.version` (KIP-890).
     has_own_epochs: bool,
-    left_to_do: LeftToDo,
+    pending_step: PendingTransactionStep,
     last: Option<Arc<TransactionScope>>,
 }
 
 /// The work that is left from the last transaction. The next one begins after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum LeftToDo {
+enum PendingTransactionStep {
     Nothing,
     /// The producer needs the next epoch.
     RequestEpoch,
@@ -73,7 +73,7 @@ impl Client {
         transactional_id: &str,
         config: TransactionConfig,
     ) -> Result<TransactionalProducer, TransactionError> {
-        let coordinator = Arc::new(Coordinator::of_transactions(self.clone(), transactional_id));
+        let coordinator = Arc::new(CoordinatorClient::of_transactions(self.clone(), transactional_id));
         let identity = requests::init(&coordinator, config.timeout, None).await?;
         let has_own_epochs = requests::has_own_epochs(self).await?;
         Ok(TransactionalProducer {
@@ -82,7 +82,7 @@ impl Client {
             config,
             identity,
             has_own_epochs,
-            left_to_do: LeftToDo::Nothing,
+            pending_step: PendingTransactionStep::Nothing,
             last: None,
         })
     }
@@ -104,19 +104,19 @@ impl TransactionalProducer {
 
     /// Does what is left from the last transaction. Safe to cancel: the next call goes on.
     async fn finish(&mut self) -> Result<(), RequestError> {
-        if let LeftToDo::End { committed } = self.left_to_do {
+        if let PendingTransactionStep::End { committed } = self.pending_step {
             if let Some(last) = &self.last {
                 // A partition that is added after EndTxn would begin a new transaction.
                 last.close().await;
             }
             match requests::end(&self.coordinator, self.identity, committed, self.has_own_epochs).await? {
-                Some(next) => (self.identity, self.left_to_do) = (next, LeftToDo::Nothing),
-                None => self.left_to_do = LeftToDo::RequestEpoch,
+                Some(next) => (self.identity, self.pending_step) = (next, PendingTransactionStep::Nothing),
+                None => self.pending_step = PendingTransactionStep::RequestEpoch,
             }
         }
-        if self.left_to_do == LeftToDo::RequestEpoch {
+        if self.pending_step == PendingTransactionStep::RequestEpoch {
             self.identity = requests::init(&self.coordinator, self.config.timeout, Some(self.identity)).await?;
-            self.left_to_do = LeftToDo::Nothing;
+            self.pending_step = PendingTransactionStep::Nothing;
         }
         Ok(())
     }
@@ -215,7 +215,7 @@ impl Transaction<'_> {
         self.records.abandon();
         if std::mem::take(self.has_begun.get_mut()) {
             // Stored before the request, so that after a cancellation the next `begin` ends it in the same way.
-            self.producer.left_to_do = LeftToDo::End { committed };
+            self.producer.pending_step = PendingTransactionStep::End { committed };
             self.producer.finish().await?;
         }
         Ok(())
@@ -227,7 +227,7 @@ impl Drop for Transaction<'_> {
         self.records.abandon();
         if *self.has_begun.get_mut() {
             // A drop can't wait for a response, so the abort is left to the next `begin`.
-            self.producer.left_to_do = LeftToDo::End { committed: false };
+            self.producer.pending_step = PendingTransactionStep::End { committed: false };
         }
     }
 }

@@ -7,11 +7,11 @@ use std::process::ExitCode;
 use broker::{ClusterError, StartError};
 use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollError, RequestError, SendError};
 
-use crate::output::escape::{Keep, escaped};
+use crate::output::escape::{KeptControlChars, escaped};
 
 /// The kind of a command's failure. Its number is the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum FailureKind {
     /// The reader of stdout has closed the pipe, as `head` does. No message is printed.
     Quiet = 0,
     /// The command failed for another reason, such as damaged data or a request that the broker refused.
@@ -33,38 +33,38 @@ pub enum Kind {
 
 /// The failure of a command, which the user reads as an error message on stderr.
 #[derive(Debug)]
-pub struct Failure {
-    kind: Kind,
+pub struct CommandError {
+    kind: FailureKind,
     message: String,
     hint: Option<&'static str>,
 }
 
-impl Failure {
-    /// Returns a failure of the kind [`Kind::Failed`].
-    pub fn failed(message: impl ToString) -> Failure {
-        Failure { kind: Kind::Failed, message: message.to_string(), hint: None }
+impl CommandError {
+    /// Returns a failure of the kind [`FailureKind::Failed`].
+    pub fn failed(message: impl ToString) -> CommandError {
+        CommandError { kind: FailureKind::Failed, message: message.to_string(), hint: None }
     }
 
     /// Returns a failure for wrong arguments, with a hint to `--help`.
-    pub fn usage(message: impl ToString) -> Failure {
-        Failure { kind: Kind::Usage, message: message.to_string(), hint: Some("--help shows the options") }
+    pub fn usage(message: impl ToString) -> CommandError {
+        CommandError { kind: FailureKind::Usage, message: message.to_string(), hint: Some("--help shows the options") }
     }
 
     /// Returns a failure for a broker that can't be reached.
-    pub fn unreachable(message: impl ToString) -> Failure {
-        Failure { kind: Kind::Unreachable, message: message.to_string(), hint: None }
+    pub fn unreachable(message: impl ToString) -> CommandError {
+        CommandError { kind: FailureKind::Unreachable, message: message.to_string(), hint: None }
     }
 
     /// Returns the failure for an I/O error. For a closed pipe the failure has no message.
-    pub fn from_io(error: io::Error) -> Failure {
+    pub fn from_io(error: io::Error) -> CommandError {
         match error.kind() {
-            io::ErrorKind::BrokenPipe => Failure { kind: Kind::Quiet, message: String::new(), hint: None },
-            _ => Failure::failed(error),
+            io::ErrorKind::BrokenPipe => CommandError { kind: FailureKind::Quiet, message: String::new(), hint: None },
+            _ => CommandError::failed(error),
         }
     }
 
     /// Joins the messages of several failures. The first one decides the exit code. Returns `Ok` if there are none.
-    pub fn of_all(failures: impl IntoIterator<Item = Failure>) -> Result<(), Failure> {
+    pub fn of_all(failures: impl IntoIterator<Item = CommandError>) -> Result<(), CommandError> {
         let all = failures.into_iter().reduce(|mut all, next| {
             all.message += &format!("\nerror: {}", next.message);
             all
@@ -73,173 +73,180 @@ impl Failure {
     }
 
     /// Returns a failure of the kind `kind`, without a hint.
-    pub fn of(kind: Kind, message: impl ToString) -> Failure {
-        Failure { kind, message: message.to_string(), hint: None }
+    pub fn of(kind: FailureKind, message: impl ToString) -> CommandError {
+        CommandError { kind, message: message.to_string(), hint: None }
     }
 
     /// Replaces the hint that the user gets below the error message; `None` removes it.
-    pub fn with_hint(self, hint: Option<&'static str>) -> Failure {
-        Failure { hint, ..self }
+    pub fn with_hint(self, hint: Option<&'static str>) -> CommandError {
+        CommandError { hint, ..self }
     }
 
     /// Returns the kind of the failure, which decides the exit code.
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> FailureKind {
         self.kind
     }
 
     /// Prints the error message and the hint to stderr, and returns the exit code of the command.
     pub fn report(&self) -> ExitCode {
-        if self.kind != Kind::Quiet {
+        if self.kind != FailureKind::Quiet {
             let hint = self.hint.map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
-            let prefix =
-                if matches!(self.kind, Kind::Interrupted | Kind::Terminated) { "interrupted" } else { "error" };
+            let prefix = if matches!(self.kind, FailureKind::Interrupted | FailureKind::Terminated) {
+                "interrupted"
+            } else {
+                "error"
+            };
             // A closed stderr must not change the exit code.
-            let _ = writeln!(io::stderr(), "{prefix}: {}{hint}", escaped(self.message.as_bytes(), Keep::Layout));
+            let _ = writeln!(
+                io::stderr(),
+                "{prefix}: {}{hint}",
+                escaped(self.message.as_bytes(), KeptControlChars::Layout)
+            );
         }
         ExitCode::from(self.kind as u8)
     }
 }
 
-impl Display for Failure {
+impl Display for CommandError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
     }
 }
 
-impl From<&ClusterError> for Failure {
-    fn from(error: &ClusterError) -> Failure {
-        let kind = if error.needs_operator() { Kind::Configuration } else { Kind::Failed };
-        Failure::of(kind, error)
+impl From<&ClusterError> for CommandError {
+    fn from(error: &ClusterError) -> CommandError {
+        let kind = if error.needs_operator() { FailureKind::Configuration } else { FailureKind::Failed };
+        CommandError::of(kind, error)
     }
 }
 
-impl From<StartError> for Failure {
-    fn from(error: StartError) -> Failure {
+impl From<StartError> for CommandError {
+    fn from(error: StartError) -> CommandError {
         match &error {
-            StartError::Cluster(error) => Failure::from(error),
-            error => Failure::failed(error),
+            StartError::Cluster(error) => CommandError::from(error),
+            error => CommandError::failed(error),
         }
     }
 }
 
-impl From<io::Error> for Failure {
-    fn from(error: io::Error) -> Failure {
-        Failure::from_io(error)
+impl From<io::Error> for CommandError {
+    fn from(error: io::Error) -> CommandError {
+        CommandError::from_io(error)
     }
 }
 
-impl From<&RequestError> for Failure {
-    fn from(error: &RequestError) -> Failure {
+impl From<&RequestError> for CommandError {
+    fn from(error: &RequestError) -> CommandError {
         let (kind, hint) = match error {
             RequestError::Call(error) => of_call(error),
             RequestError::Refused(refusal) => of_code(refusal.code),
         };
-        Failure { kind, message: error.to_string(), hint }
+        CommandError { kind, message: error.to_string(), hint }
     }
 }
 
-impl From<RequestError> for Failure {
-    fn from(error: RequestError) -> Failure {
-        Failure::from(&error)
+impl From<RequestError> for CommandError {
+    fn from(error: RequestError) -> CommandError {
+        CommandError::from(&error)
     }
 }
 
-impl From<client::Refusal> for Failure {
-    fn from(refusal: client::Refusal) -> Failure {
+impl From<client::Refusal> for CommandError {
+    fn from(refusal: client::Refusal) -> CommandError {
         RequestError::from(refusal).into()
     }
 }
 
-impl From<ClientError> for Failure {
-    fn from(error: ClientError) -> Failure {
+impl From<ClientError> for CommandError {
+    fn from(error: ClientError) -> CommandError {
         match error {
-            ClientError::Address(error) => Failure::usage(error),
+            ClientError::Address(error) => CommandError::usage(error),
             ClientError::Request(error) => error.into(),
         }
     }
 }
 
-impl From<SendError> for Failure {
-    fn from(error: SendError) -> Failure {
+impl From<SendError> for CommandError {
+    fn from(error: SendError) -> CommandError {
         match error {
-            SendError::Request(error) => Failure::from(&*error),
+            SendError::Request(error) => CommandError::from(&*error),
             SendError::NoSuchPartition { .. } => {
-                Failure { kind: Kind::Existence, message: error.to_string(), hint: None }
+                CommandError { kind: FailureKind::Existence, message: error.to_string(), hint: None }
             }
-            error => Failure::failed(error),
+            error => CommandError::failed(error),
         }
     }
 }
 
-impl From<PollError> for Failure {
-    fn from(error: PollError) -> Failure {
+impl From<PollError> for CommandError {
+    fn from(error: PollError) -> CommandError {
         match error {
             PollError::Request(error) => error.into(),
             PollError::OffsetOutOfRange { .. } => {
                 let hint = Some("`ottla topic describe` shows the first and the last offset");
-                Failure { hint, ..Failure::failed(error) }
+                CommandError { hint, ..CommandError::failed(error) }
             }
-            error => Failure::failed(error),
+            error => CommandError::failed(error),
         }
     }
 }
 
-impl From<GroupError> for Failure {
-    fn from(error: GroupError) -> Failure {
+impl From<GroupError> for CommandError {
+    fn from(error: GroupError) -> CommandError {
         match error {
             GroupError::Poll(error) => error.into(),
             GroupError::Request(error) => error.into(),
-            GroupError::Group(error) | GroupError::Commit(error) => Failure::from(&*error),
-            error => Failure::failed(error),
+            GroupError::Group(error) | GroupError::Commit(error) => CommandError::from(&*error),
+            error => CommandError::failed(error),
         }
     }
 }
 
 /// Returns the kind of the failure for a connection or request that failed, and a hint for the user if there is one.
-fn of_call(error: &CallError) -> (Kind, Option<&'static str>) {
+fn of_call(error: &CallError) -> (FailureKind, Option<&'static str>) {
     match error {
         CallError::Connect(ConnectError::UnknownBroker { .. }) => {
-            (Kind::Existence, Some("`ottla cluster` lists the brokers"))
+            (FailureKind::Existence, Some("`ottla cluster` lists the brokers"))
         }
         // The handshake failed, and the message says what to do.
         CallError::Connect(ConnectError::Io { source, .. }) if source.kind() == io::ErrorKind::InvalidData => {
-            (Kind::Unreachable, None)
+            (FailureKind::Unreachable, None)
         }
         // The broker refused the login.
         CallError::Connect(ConnectError::Io { source, .. }) if source.kind() == io::ErrorKind::PermissionDenied => {
-            (Kind::Failed, None)
+            (FailureKind::Failed, None)
         }
         CallError::Connect(_) => (
-            Kind::Unreachable,
+            FailureKind::Unreachable,
             Some("choose another broker with --bootstrap HOST:PORT or the variable OTTLA_BOOTSTRAP"),
         ),
         CallError::Closed { .. } => (
-            Kind::Unreachable,
+            FailureKind::Unreachable,
             Some("a broker that demands a login closes connections without one: log in with --as and --password-file"),
         ),
-        CallError::TimedOut { .. } => (Kind::Unreachable, None),
-        _ => (Kind::Failed, None),
+        CallError::TimedOut { .. } => (FailureKind::Unreachable, None),
+        _ => (FailureKind::Failed, None),
     }
 }
 
 /// Returns the kind of the failure for an error code of the broker, and a hint for the user if there is one.
-fn of_code(code: ErrorCode) -> (Kind, Option<&'static str>) {
+fn of_code(code: ErrorCode) -> (FailureKind, Option<&'static str>) {
     match code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID => {
-            (Kind::Existence, Some("`ottla topic list` lists the topics"))
+            (FailureKind::Existence, Some("`ottla topic list` lists the topics"))
         }
-        ErrorCode::GROUP_ID_NOT_FOUND => (Kind::Existence, Some("`ottla group list` lists the groups")),
+        ErrorCode::GROUP_ID_NOT_FOUND => (FailureKind::Existence, Some("`ottla group list` lists the groups")),
         ErrorCode::NON_EMPTY_GROUP | ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC => {
-            (Kind::Failed, Some("stop the members of the group first; `ottla group describe` lists them"))
+            (FailureKind::Failed, Some("stop the members of the group first; `ottla group describe` lists them"))
         }
         ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID => {
-            (Kind::Failed, Some("another member uses the same --instance-id"))
+            (FailureKind::Failed, Some("another member uses the same --instance-id"))
         }
         ErrorCode::LEADER_NOT_AVAILABLE | ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_CONTROLLER => {
-            (Kind::Failed, Some("`ottla cluster` shows what is wrong"))
+            (FailureKind::Failed, Some("`ottla cluster` shows what is wrong"))
         }
-        ErrorCode::TOPIC_ALREADY_EXISTS => (Kind::Existence, Some("--if-not-exists accepts an existing topic")),
-        _ => (Kind::Failed, None),
+        ErrorCode::TOPIC_ALREADY_EXISTS => (FailureKind::Existence, Some("--if-not-exists accepts an existing topic")),
+        _ => (FailureKind::Failed, None),
     }
 }
 
@@ -249,13 +256,20 @@ mod tests {
 
     #[test]
     fn failures_have_the_exit_codes_of_the_help_text() {
-        let refused = |code| Failure::from(client::Refusal { subject: "x".into(), code, message: None }).kind();
-        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), Kind::Existence);
-        assert_eq!(refused(ErrorCode::TOPIC_ALREADY_EXISTS), Kind::Existence);
-        assert_eq!(refused(ErrorCode::GROUP_ID_NOT_FOUND), Kind::Existence);
-        assert_eq!(refused(ErrorCode::INVALID_CONFIG), Kind::Failed);
-        assert_eq!(Failure::from_io(io::ErrorKind::BrokenPipe.into()).kind(), Kind::Quiet);
-        let codes = [Kind::Quiet, Kind::Failed, Kind::Usage, Kind::Unreachable, Kind::Existence, Kind::Configuration];
+        let refused = |code| CommandError::from(client::Refusal { subject: "x".into(), code, message: None }).kind();
+        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), FailureKind::Existence);
+        assert_eq!(refused(ErrorCode::TOPIC_ALREADY_EXISTS), FailureKind::Existence);
+        assert_eq!(refused(ErrorCode::GROUP_ID_NOT_FOUND), FailureKind::Existence);
+        assert_eq!(refused(ErrorCode::INVALID_CONFIG), FailureKind::Failed);
+        assert_eq!(CommandError::from_io(io::ErrorKind::BrokenPipe.into()).kind(), FailureKind::Quiet);
+        let codes = [
+            FailureKind::Quiet,
+            FailureKind::Failed,
+            FailureKind::Usage,
+            FailureKind::Unreachable,
+            FailureKind::Existence,
+            FailureKind::Configuration,
+        ];
         assert_eq!(codes.map(|kind| kind as u8), [0, 1, 2, 3, 4, 78]);
     }
 }

@@ -30,10 +30,10 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use admin::{acl, cluster, config, group, quota, topic, txn, user};
-use connection::options::Connect;
-use failure::Failure;
+use connection::options::ConnectionArgs;
+use failure::CommandError;
 use help::{completions, man_pages};
-use output::Output;
+use output::OutputFormat;
 use records::{consume, produce};
 use server::{cert, doctor, health, log_dump, serve};
 
@@ -62,16 +62,16 @@ Exit codes:
 #[command(name = "ottla", version, after_help = EXAMPLES, propagate_version = true)]
 struct Cli {
     #[command(flatten)]
-    global: Global,
+    global: GlobalArgs,
     #[command(subcommand)]
     command: Command,
 }
 
 /// Options that every command has.
 #[derive(clap::Args)]
-struct Global {
+struct GlobalArgs {
     #[command(flatten)]
-    connect: Connect,
+    connect: ConnectionArgs,
     /// Write JSON for scripts, one object per line; later versions keep the names of the fields
     #[arg(long, global = true, help_heading = "Global options")]
     json: bool,
@@ -88,38 +88,38 @@ struct Global {
         value_enum,
         help_heading = "Global options"
     )]
-    log_format: logging::Format,
+    log_format: logging::LogFormat,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    Serve(serve::Args),
+    Serve(serve::ServeArgs),
     #[command(subcommand)]
-    Topic(topic::Command),
-    Produce(produce::Args),
-    Consume(consume::Args),
+    Topic(topic::TopicCommand),
+    Produce(produce::ProduceArgs),
+    Consume(consume::ConsumeArgs),
     #[command(subcommand)]
-    Group(group::Command),
+    Group(group::GroupCommand),
     #[command(subcommand)]
-    Txn(txn::Command),
-    Cluster(cluster::Args),
+    Txn(txn::TxnCommand),
+    Cluster(cluster::ClusterArgs),
     #[command(subcommand)]
-    Config(config::Command),
+    Config(config::ConfigCommand),
     #[command(subcommand)]
-    Acl(acl::Command),
+    Acl(acl::AclCommand),
     #[command(subcommand)]
-    Quota(quota::Command),
+    Quota(quota::QuotaCommand),
     #[command(subcommand)]
-    Cert(cert::Command),
+    Cert(cert::CertCommand),
     #[command(subcommand)]
-    User(user::Command),
+    User(user::UserCommand),
     #[command(subcommand)]
-    Log(log_dump::Command),
-    Doctor(doctor::Args),
-    Health(health::Args),
-    Completions(completions::Args),
+    Log(log_dump::LogCommand),
+    Doctor(doctor::DoctorArgs),
+    Health(health::HealthArgs),
+    Completions(completions::CompletionsArgs),
     #[command(hide = true)]
-    ManPages(man_pages::Args),
+    ManPages(man_pages::ManPagesArgs),
     /// Print docs/configs.md, the page with all configuration keys
     #[command(hide = true, after_help = "Example:\n  ottla config-docs > docs/configs.md")]
     ConfigDocs,
@@ -134,11 +134,11 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn run(global: &Global, command: Command) -> Result<(), Failure> {
+fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
     let default_level = if matches!(command, Command::Serve(_)) { "info" } else { "warn" };
     let levels = logging::start(global.log_level.as_deref().unwrap_or(default_level), global.log_format)?;
-    let output = Output { json: global.json };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::from_io)?;
+    let output = OutputFormat { json: global.json };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(CommandError::from_io)?;
     runtime.block_on(async {
         match command {
             Command::Serve(args) => serve::run(args, &global.connect, levels, output).await,
@@ -153,7 +153,7 @@ fn run(global: &Global, command: Command) -> Result<(), Failure> {
             Command::Quota(command) => quota::run(command, &global.connect, output).await,
             Command::Cert(command) => cert::run(command, &global.connect, output),
             Command::User(command) => user::run(command, &global.connect, output).await,
-            Command::Log(log_dump::Command::Dump(args)) => log_dump::run(&args, output),
+            Command::Log(log_dump::LogCommand::Dump(args)) => log_dump::run(&args, output),
             Command::Doctor(args) => doctor::run(args, &global.connect, output),
             Command::Health(args) => health::run(&args, output),
             Command::Completions(args) => completions::run(&args, Cli::command()),

@@ -7,11 +7,11 @@ use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, fmt, reload};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 
 /// The format of the log lines on stderr.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub enum LogFormat {
     /// Plain text lines for people
     #[default]
     Text,
@@ -21,9 +21,9 @@ pub enum Format {
 
 /// Starts logging to stderr. `filter` is a level or a list of `target=level`. Returns the handle that changes the filter while
 /// the process runs.
-pub fn start(filter: &str, format: Format) -> Result<LogLevels, Failure> {
-    let parsed =
-        parse(filter).map_err(|error| Failure::usage(format!("`{filter}` is not a log level or filter: {error}")))?;
+pub fn start(filter: &str, format: LogFormat) -> Result<LogLevels, CommandError> {
+    let parsed = parse(filter)
+        .map_err(|error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}")))?;
     let (reloadable, handle) = reload::Layer::new(parsed);
     tracing_subscriber::registry().with(reloadable).with(lines(format)).init();
     let apply = move |filter: &str| {
@@ -38,7 +38,7 @@ fn parse(filter: &str) -> Result<EnvFilter, ParseError> {
 }
 
 /// Returns the layer of `tracing` that writes the log lines to stderr in `format`.
-fn lines<S>(format: Format) -> Box<dyn Layer<S> + Send + Sync>
+fn lines<S>(format: LogFormat) -> Box<dyn Layer<S> + Send + Sync>
 where
     S: tracing::Subscriber + for<'a> tracing_subscriber::registry::LookupSpan<'a>,
 {
@@ -46,7 +46,9 @@ where
     let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let color = !no_color && std::io::IsTerminal::is_terminal(&std::io::stderr());
     match format {
-        Format::Text => fmt::layer().with_writer(std::io::stderr).with_ansi(color).boxed(),
-        Format::Json => fmt::layer().json().flatten_event(true).with_writer(std::io::stderr).with_ansi(false).boxed(),
+        LogFormat::Text => fmt::layer().with_writer(std::io::stderr).with_ansi(color).boxed(),
+        LogFormat::Json => {
+            fmt::layer().json().flatten_event(true).with_writer(std::io::stderr).with_ansi(false).boxed()
+        }
     }
 }

@@ -8,16 +8,16 @@ use std::io::{self, IsTerminal, Write};
 use comfy_table::{CellAlignment, ContentArrangement, Table};
 use serde_json::Value;
 
-use escape::{Keep, escaped};
+use escape::{KeptControlChars, escaped};
 
 /// The format in which a command writes its results to stdout.
 #[derive(Clone, Copy, Debug)]
-pub struct Output {
+pub struct OutputFormat {
     /// `true` for JSON, which scripts read; `false` for text, which people read.
     pub json: bool,
 }
 
-impl Output {
+impl OutputFormat {
     /// Writes one line to stdout: the text `people`, or with `--json` the object `scripts`. The text may have names that clients
     /// have chosen, so its control characters are escaped.
     pub fn line(self, people: &str, scripts: &Value) -> io::Result<()> {
@@ -25,14 +25,16 @@ impl Output {
         if self.json {
             writeln!(out, "{scripts}")
         } else {
-            writeln!(out, "{}", escaped(people.as_bytes(), Keep::Layout))
+            writeln!(out, "{}", escaped(people.as_bytes(), KeptControlChars::Layout))
         }
     }
 
     /// Writes `table` to stdout as text, for people. Commands don't call this with `--json`, but write JSON objects instead.
     pub fn table(self, table: &Table) -> io::Result<()> {
         let mut out = io::stdout().lock();
-        table.lines().try_for_each(|line| writeln!(out, "{}", escaped(line.trim_end().as_bytes(), Keep::Nothing)))
+        table
+            .lines()
+            .try_for_each(|line| writeln!(out, "{}", escaped(line.trim_end().as_bytes(), KeptControlChars::Nothing)))
     }
 }
 

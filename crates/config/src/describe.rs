@@ -13,9 +13,12 @@ use std::sync::Arc;
 
 use metadata::{Configs, Image, Topic};
 
-use crate::definition::key::{Key, KeyInfo, Scope};
-use crate::definition::synonyms::{self, Synonym};
-use crate::definition::validator::Kind;
+pub use self::ConfigLayers as Layers;
+pub use self::ConfigSource as Source;
+pub use self::DescribedConfig as Described;
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
+use crate::definition::synonyms::{self, KeySynonym};
+use crate::definition::validator::ConfigType;
 use crate::keys;
 use crate::keys::BrokerKey;
 use crate::keys::{client_metrics, group, topic};
@@ -23,7 +26,7 @@ use crate::settings::Config;
 
 /// The source of a config's value, with its number in DescribeConfigs responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub enum ConfigSource {
     /// The config's value was set for the topic itself.
     DynamicTopic = 1,
     /// The config's value was set for this broker at run time.
@@ -44,17 +47,17 @@ pub enum Source {
 
 /// One config of a topic, broker or other resource, as DescribeConfigs reports it.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Described<'a> {
+pub struct DescribedConfig<'a> {
     /// The name of the config's key.
     pub name: &'a str,
     /// The value that applies now; `None` for a secret, and for a configuration key without value.
     pub value: Option<Cow<'a, str>>,
     /// The source of the value that applies now.
-    pub source: Source,
+    pub source: ConfigSource,
     /// `true` when the configuration key can't be changed at run time.
     pub read_only: bool,
     /// The type of the configuration key's values; `None` for an unknown key, whose value is treated as a secret.
-    pub kind: Option<Kind>,
+    pub kind: Option<ConfigType>,
     /// The values that all sources have for the config, by precedence. Sources without a value are left out.
     pub synonyms: Vec<SourcedValue<'a>>,
     /// The description of the config's key, in sentences.
@@ -70,19 +73,19 @@ pub struct SourcedValue<'a> {
     /// The value that this source has; `None` for a secret.
     pub value: Option<Cow<'a, str>>,
     /// The source that has this value for the config, such as the configuration file.
-    pub source: Source,
+    pub source: ConfigSource,
 }
 
-impl Described<'_> {
+impl DescribedConfig<'_> {
     /// Returns whether the config's value must not be shown, because it is or may be a secret.
     pub fn is_sensitive(&self) -> bool {
-        matches!(self.kind, None | Some(Kind::Password))
+        matches!(self.kind, None | Some(ConfigType::Password))
     }
 }
 
 /// All sources of configs: the broker's settings at startup, and the cluster metadata with the configs that were set at run time.
 #[derive(Clone, Copy)]
-pub struct Layers<'a> {
+pub struct ConfigLayers<'a> {
     config: &'a Config,
     image: &'a Image,
     /// The configs that were set for this broker at run time; `None` if there are none.
@@ -91,22 +94,22 @@ pub struct Layers<'a> {
     default_broker: &'a Configs,
 }
 
-impl<'a> Layers<'a> {
+impl<'a> ConfigLayers<'a> {
     /// Returns the sources of configs for a node: `config` has its settings at startup, `image` the configs that were set at run
     /// time.
-    pub fn new(config: &'a Config, image: &'a Image) -> Layers<'a> {
+    pub fn new(config: &'a Config, image: &'a Image) -> ConfigLayers<'a> {
         let broker = image.broker_configs(config.node_id).map(AsRef::as_ref);
-        Layers { config, image, broker, default_broker: image.default_broker_configs() }
+        ConfigLayers { config, image, broker, default_broker: image.default_broker_configs() }
     }
 
     /// Returns all configs of `topic`, with their values and sources.
-    pub fn topic(&self, topic: &'a Topic) -> Vec<Described<'a>> {
+    pub fn topic(&self, topic: &'a Topic) -> Vec<DescribedConfig<'a>> {
         // Kafka lists an internal key only if it is set.
         let keys = topic::KEYS.iter().filter(|key| !key.info.internal || topic.configs.value(key.info.name).is_some());
         keys.map(|key| self.topic_key(&key.info, &topic.configs)).collect()
     }
 
-    fn topic_key(&self, info: &'static KeyInfo, own: &'a Configs) -> Described<'a> {
+    fn topic_key(&self, info: &'static ConfigKeyInfo, own: &'a Configs) -> DescribedConfig<'a> {
         let own = own.value(info.name);
         let mut values = match info.synonym {
             "" => Vec::new(),
@@ -116,7 +119,7 @@ impl<'a> Layers<'a> {
         let in_force =
             own.map(|value| info.kind.normalize(value)).or_else(|| self.topic_default(info)).or_else(default);
         if let Some(value) = own {
-            values.insert(0, sourced(info.name, value, Source::DynamicTopic));
+            values.insert(0, sourced(info.name, value, ConfigSource::DynamicTopic));
         }
         described(info, info.name, in_force, values)
     }
@@ -124,41 +127,43 @@ impl<'a> Layers<'a> {
     /// Returns all configs of a new topic that was created with the configs `own`, for the response to its creator (KIP-525).
     ///
     /// As in Kafka, values have the form in which they were set, and each config lists only the source of its value.
-    pub fn new_topic(&self, own: &'a BTreeMap<String, String>) -> Vec<Described<'a>> {
+    pub fn new_topic(&self, own: &'a BTreeMap<String, String>) -> Vec<DescribedConfig<'a>> {
         let keys = topic::KEYS.iter().filter(|key| !key.info.internal);
         keys.map(|key| self.new_topic_key(&key.info, own)).collect()
     }
 
-    fn new_topic_key(&self, info: &'static KeyInfo, own: &'a BTreeMap<String, String>) -> Described<'a> {
+    fn new_topic_key(&self, info: &'static ConfigKeyInfo, own: &'a BTreeMap<String, String>) -> DescribedConfig<'a> {
         let found = match own.get(info.name) {
-            Some(value) => Some((Cow::Borrowed(value.as_str()), Source::DynamicTopic)),
+            Some(value) => Some((Cow::Borrowed(value.as_str()), ConfigSource::DynamicTopic)),
             None => self.nearest_topic_default(info),
         };
         let (value, source) = match found {
             Some((value, source)) => (Some(value), source),
-            None => (info.default.map(Cow::Borrowed), Source::Default),
+            None => (info.default.map(Cow::Borrowed), ConfigSource::Default),
         };
         let only = SourcedValue { name: info.name, value: value.clone(), source };
-        Described { read_only: false, ..described(info, info.name, value, vec![only]) }
+        DescribedConfig { read_only: false, ..described(info, info.name, value, vec![only]) }
     }
 
     /// Returns the value that a topic gets for the key `info` if it doesn't set the key, and the source of the value; `None` if
     /// only Kafka's default applies. A value from this broker's configs at run time comes first, then one from those of all
     /// brokers, then one from the settings at startup.
-    fn nearest_topic_default(&self, info: &KeyInfo) -> Option<(Cow<'a, str>, Source)> {
+    fn nearest_topic_default(&self, info: &ConfigKeyInfo) -> Option<(Cow<'a, str>, ConfigSource)> {
         let synonyms = synonyms_or_itself(info.synonym);
-        [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker].into_iter().find_map(|source| {
-            synonyms.iter().find_map(|synonym| {
-                let (value, _) = self.set(synonym.name).find(|(_, from)| *from == source)?;
-                Some((in_millis(Cow::Borrowed(value), synonym.unit_ms), source))
+        [ConfigSource::DynamicBroker, ConfigSource::DynamicDefaultBroker, ConfigSource::StaticBroker]
+            .into_iter()
+            .find_map(|source| {
+                synonyms.iter().find_map(|synonym| {
+                    let (value, _) = self.set(synonym.name).find(|(_, from)| *from == source)?;
+                    Some((in_millis(Cow::Borrowed(value), synonym.unit_ms), source))
+                })
             })
-        })
     }
 
     /// Returns the value that a topic gets for the key `info` if it doesn't set the key; `None` if nobody set a value for the
     /// broker either. If several broker keys can set the value, as `log.retention.ms` and `log.retention.hours` can, the key with
     /// the highest precedence counts, whichever source it is from.
-    fn topic_default(&self, info: &KeyInfo) -> Option<Cow<'a, str>> {
+    fn topic_default(&self, info: &ConfigKeyInfo) -> Option<Cow<'a, str>> {
         synonyms_or_itself(info.synonym).iter().find_map(|synonym| {
             let (value, _) = self.set(synonym.name).next()?;
             Some(in_millis(info.kind.normalize(value), synonym.unit_ms))
@@ -166,18 +171,18 @@ impl<'a> Layers<'a> {
     }
 
     /// Returns all configs of the group `name`, whether the group exists or not.
-    pub fn group(&self, name: &str) -> Vec<Described<'a>> {
+    pub fn group(&self, name: &str) -> Vec<DescribedConfig<'a>> {
         let own = self.image.group_configs().of(name);
-        let one = |key: &'static Key<()>| {
+        let one = |key: &'static ConfigKey<()>| {
             let info = &key.info;
             let own = own.and_then(|configs| configs.value(info.name));
             let mut values = match (info.synonym, info.default) {
-                ("", Some(default)) => vec![sourced(info.name, default, Source::Default)],
+                ("", Some(default)) => vec![sourced(info.name, default, ConfigSource::Default)],
                 (synonym, _) => self.values(synonym),
             };
             let default = values.first().and_then(|first| first.value.clone());
             if let Some(value) = own {
-                values.insert(0, sourced(info.name, value, Source::DynamicGroup));
+                values.insert(0, sourced(info.name, value, ConfigSource::DynamicGroup));
             }
             described(info, info.name, own.map(|value| info.kind.normalize(value)).or(default), values)
         };
@@ -185,12 +190,13 @@ impl<'a> Layers<'a> {
     }
 
     /// Returns all configs of the subscription `name` to client metrics, whether it exists or not.
-    pub fn client_metrics(&self, name: &str) -> Vec<Described<'a>> {
+    pub fn client_metrics(&self, name: &str) -> Vec<DescribedConfig<'a>> {
         let own = self.image.client_metrics().of(name);
-        let one = |key: &'static Key<()>| {
+        let one = |key: &'static ConfigKey<()>| {
             let info = &key.info;
             let own = own.and_then(|configs| configs.value(info.name));
-            let values = own.map(|value| sourced(info.name, value, Source::DynamicClientMetrics)).into_iter().collect();
+            let values =
+                own.map(|value| sourced(info.name, value, ConfigSource::DynamicClientMetrics)).into_iter().collect();
             let value = own.map(|value| info.kind.normalize(value)).or(info.default.map(Cow::Borrowed));
             described(info, info.name, value, values)
         };
@@ -198,9 +204,9 @@ impl<'a> Layers<'a> {
     }
 
     /// Returns all configs of this broker: the keys that Kafka lists, and every other key that was set.
-    pub fn broker(&self) -> Vec<Described<'a>> {
-        let mut found: BTreeMap<&'a str, Described<'a>> = BTreeMap::new();
-        for key in keys::all().filter(|key| !key.info().internal && key.info().scope != Scope::RunTime) {
+    pub fn broker(&self) -> Vec<DescribedConfig<'a>> {
+        let mut found: BTreeMap<&'a str, DescribedConfig<'a>> = BTreeMap::new();
+        for key in keys::all().filter(|key| !key.info().internal && key.info().scope != UpdateMode::RunTime) {
             found.insert(key.info().name, self.broker_key(key));
         }
         let dynamic = self.broker.into_iter().chain([self.default_broker]).flat_map(Configs::iter);
@@ -216,45 +222,45 @@ impl<'a> Layers<'a> {
     }
 
     /// Removes the values that config providers have filled in. Clients see such a config as a password.
-    fn without_provided(&self, mut described: Described<'a>) -> Described<'a> {
+    fn without_provided(&self, mut described: DescribedConfig<'a>) -> DescribedConfig<'a> {
         // Providers fill in only settings of the startup; a dynamic value of the same key may be shown.
-        let is_provided = |name, source| source == Source::StaticBroker && self.config.provided.has(name);
+        let is_provided = |name, source| source == ConfigSource::StaticBroker && self.config.provided.has(name);
         for synonym in described.synonyms.iter_mut().filter(|synonym| is_provided(synonym.name, synonym.source)) {
             synonym.value = None;
         }
         match is_provided(described.name, described.source) {
-            true => Described { value: None, kind: Some(Kind::Password), ..described },
+            true => DescribedConfig { value: None, kind: Some(ConfigType::Password), ..described },
             false => described,
         }
     }
 
-    fn broker_key(&self, key: BrokerKey) -> Described<'a> {
+    fn broker_key(&self, key: BrokerKey) -> DescribedConfig<'a> {
         let info = key.info();
         let set = self.set(info.name).next().map(|(value, _)| info.kind.normalize(value));
         let value = set.or_else(|| key.default_in_force());
-        Described { doc: key.doc(), ..described(&info, info.name, value, self.values(info.name)) }
+        DescribedConfig { doc: key.doc(), ..described(&info, info.name, value, self.values(info.name)) }
     }
 
     /// Returns the config `name`, which sets `key` for a single listener (`listener.name.LISTENER.KEY`). As in Kafka, clients see
     /// it as a config that can't be changed at run time, even where it can.
-    fn listener_key(&self, name: &'a str, key: BrokerKey) -> Described<'a> {
+    fn listener_key(&self, name: &'a str, key: BrokerKey) -> DescribedConfig<'a> {
         let info = key.info();
         let value = self.set(name).next().map(|(value, _)| info.kind.normalize(value));
         let own = self.set(name).map(|(value, source)| sourced(name, value, source));
         let values = own.chain(self.values(info.name)).collect();
-        Described { read_only: true, doc: key.doc(), ..described(&info, name, value, values) }
+        DescribedConfig { read_only: true, doc: key.doc(), ..described(&info, name, value, values) }
     }
 
     /// Returns the configs that were set for all brokers at run time.
-    pub fn default_broker(&self) -> Vec<Described<'a>> {
+    pub fn default_broker(&self) -> Vec<DescribedConfig<'a>> {
         let one = |(name, value): (&'a Arc<str>, &'a Arc<str>)| {
-            let source = Source::DynamicDefaultBroker;
+            let source = ConfigSource::DynamicDefaultBroker;
             match keys::find(name) {
                 Some(key) => {
                     let info = key.info();
                     let value = info.kind.normalize(value);
                     let only = SourcedValue { name: info.name, value: Some(value.clone()), source };
-                    Described { doc: key.doc(), ..described(&info, info.name, Some(value), vec![only]) }
+                    DescribedConfig { doc: key.doc(), ..described(&info, info.name, Some(value), vec![only]) }
                 }
                 None => unknown(name, vec![hidden(name, source)]),
             }
@@ -264,10 +270,11 @@ impl<'a> Layers<'a> {
 
     /// Returns the values that were set for the broker key `name`, each with its source. The value with the highest precedence
     /// comes first.
-    fn set(&self, name: &str) -> impl Iterator<Item = (&'a str, Source)> + use<'a> {
-        let of_broker = self.broker.and_then(|configs| configs.value(name)).map(|value| (value, Source::DynamicBroker));
-        let of_all = self.default_broker.value(name).map(|value| (value, Source::DynamicDefaultBroker));
-        let at_startup = self.config.originals.get(name).map(|value| (value.as_str(), Source::StaticBroker));
+    fn set(&self, name: &str) -> impl Iterator<Item = (&'a str, ConfigSource)> + use<'a> {
+        let of_broker =
+            self.broker.and_then(|configs| configs.value(name)).map(|value| (value, ConfigSource::DynamicBroker));
+        let of_all = self.default_broker.value(name).map(|value| (value, ConfigSource::DynamicDefaultBroker));
+        let at_startup = self.config.originals.get(name).map(|value| (value.as_str(), ConfigSource::StaticBroker));
         of_broker.into_iter().chain(of_all).chain(at_startup)
     }
 
@@ -276,15 +283,15 @@ impl<'a> Layers<'a> {
     fn values(&self, name: &'static str) -> Vec<SourcedValue<'a>> {
         let synonyms = synonyms_or_itself(name);
         let mut values = Vec::new();
-        for source in [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker] {
+        for source in [ConfigSource::DynamicBroker, ConfigSource::DynamicDefaultBroker, ConfigSource::StaticBroker] {
             for synonym in &synonyms {
                 let value = self.set(synonym.name).find(|(_, from)| *from == source).map(|(value, _)| value);
                 values.extend(value.map(|value| sourced(synonym.name, value, source)));
             }
         }
-        let default = |synonym: &Synonym| {
+        let default = |synonym: &KeySynonym| {
             let value = keys::find(synonym.name).and_then(|key| key.default_in_force())?;
-            Some(SourcedValue { name: synonym.name, value: Some(value), source: Source::Default })
+            Some(SourcedValue { name: synonym.name, value: Some(value), source: ConfigSource::Default })
         };
         values.extend(synonyms.iter().filter_map(default));
         let first = values.iter().position(|value| value.name == name).unwrap_or(values.len());
@@ -292,42 +299,42 @@ impl<'a> Layers<'a> {
     }
 }
 
-fn sourced<'a>(name: &'a str, value: &'a str, source: Source) -> SourcedValue<'a> {
+fn sourced<'a>(name: &'a str, value: &'a str, source: ConfigSource) -> SourcedValue<'a> {
     SourcedValue { name, value: Some(Cow::Borrowed(value)), source }
 }
 
-fn hidden(name: &str, source: Source) -> SourcedValue<'_> {
+fn hidden(name: &str, source: ConfigSource) -> SourcedValue<'_> {
     SourcedValue { name, value: None, source }
 }
 
 /// Returns the description of a config with a known key. Removes its values if they are secrets.
 fn described<'a>(
-    info: &KeyInfo,
+    info: &ConfigKeyInfo,
     name: &'a str,
     value: Option<Cow<'a, str>>,
     mut synonyms: Vec<SourcedValue<'a>>,
-) -> Described<'a> {
-    let is_secret = info.kind == Kind::Password;
+) -> DescribedConfig<'a> {
+    let is_secret = info.kind == ConfigType::Password;
     if is_secret {
         synonyms.iter_mut().for_each(|sourced| sourced.value = None);
     }
-    let source = synonyms.first().map_or(Source::Default, |first| first.source);
+    let source = synonyms.first().map_or(ConfigSource::Default, |first| first.source);
     let (read_only, kind, doc) = (!info.is_dynamic(), Some(info.kind), info.doc.into());
-    Described { name, value: value.filter(|_| !is_secret), source, read_only, kind, synonyms, doc }
+    DescribedConfig { name, value: value.filter(|_| !is_secret), source, read_only, kind, synonyms, doc }
 }
 
 /// Returns the description of a config with an unknown key, without its value, which may be a secret.
-fn unknown<'a>(name: &'a str, synonyms: Vec<SourcedValue<'a>>) -> Described<'a> {
-    let source = synonyms.first().map_or(Source::Default, |first| first.source);
-    Described { name, value: None, source, read_only: true, kind: None, synonyms, doc: "".into() }
+fn unknown<'a>(name: &'a str, synonyms: Vec<SourcedValue<'a>>) -> DescribedConfig<'a> {
+    let source = synonyms.first().map_or(ConfigSource::Default, |first| first.source);
+    DescribedConfig { name, value: None, source, read_only: true, kind: None, synonyms, doc: "".into() }
 }
 
 /// Returns all broker keys that set the same value as the key `name`, that key included; nothing for an empty name.
-fn synonyms_or_itself(name: &'static str) -> Vec<Synonym> {
+fn synonyms_or_itself(name: &'static str) -> Vec<KeySynonym> {
     match synonyms::of(name) {
         Some(synonyms) => synonyms.to_vec(),
         None if name.is_empty() => Vec::new(),
-        None => vec![Synonym { name, unit_ms: 1, default: None }],
+        None => vec![KeySynonym { name, unit_ms: 1, default: None }],
     }
 }
 

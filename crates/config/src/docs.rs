@@ -5,7 +5,7 @@ mod tests;
 
 use std::fmt::Write;
 
-use crate::definition::key::{Key, KeyInfo, Scope};
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
 use crate::keys;
 use crate::keys::{client_metrics, group, topic};
 
@@ -45,7 +45,7 @@ pub fn markdown() -> String {
     out
 }
 
-fn row<C>(key: &Key<C>) -> String {
+fn row<C>(key: &ConfigKey<C>) -> String {
     line(&key.info, &key.support.text(), key.info.doc)
 }
 
@@ -56,7 +56,7 @@ fn section(out: &mut String, title: &str, lines: impl Iterator<Item = String>) {
     lines.for_each(|line| out.push_str(&line));
 }
 
-fn line(info: &KeyInfo, support: &str, doc: &str) -> String {
+fn line(info: &ConfigKeyInfo, support: &str, doc: &str) -> String {
     let kafkas = match info.default {
         Some("") => "empty".to_owned(),
         Some(default) => format!("`{default}`"),
@@ -72,11 +72,11 @@ fn line(info: &KeyInfo, support: &str, doc: &str) -> String {
         None => kafkas,
     };
     let scope = match info.scope {
-        Scope::ReadOnly => "read-only",
-        Scope::PerBroker => "per-broker",
-        Scope::ClusterWide | Scope::RunTime if !info.synonym.is_empty() => info.synonym,
-        Scope::ClusterWide => "cluster-wide",
-        Scope::RunTime => "run time",
+        UpdateMode::ReadOnly => "read-only",
+        UpdateMode::PerBroker => "per-broker",
+        UpdateMode::ClusterWide | UpdateMode::RunTime if !info.synonym.is_empty() => info.synonym,
+        UpdateMode::ClusterWide => "cluster-wide",
+        UpdateMode::RunTime => "run time",
     };
     let kind = info.kind.name().to_ascii_lowercase();
     let (name, valid) = (info.name, info.valid.text());

@@ -4,4 +4,5 @@ pub mod in_force;
 pub(crate) mod overridden;
 mod validation;
 
-pub use validation::{Rules, check_protection, ignored_protection};
+pub use self::DynamicConfigValidator as Rules;
+pub use validation::{DynamicConfigValidator, check_protection, ignored_protection};

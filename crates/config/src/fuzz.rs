@@ -8,13 +8,13 @@ mod random;
 
 use std::collections::BTreeMap;
 
-use crate::definition::key::KeyInfo;
+use crate::definition::key::ConfigKeyInfo;
 use crate::file_format::properties;
 use crate::keys;
 use crate::keys::topic;
 use crate::settings::Config;
 use crate::settings::topic::TopicConfig;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 use mutate::{Run, mutate};
 use random::Random;
 
@@ -55,7 +55,7 @@ const VALUES: [&str; 32] = [
 ];
 
 /// Returns a value for a key: its default, or one of [`VALUES`].
-fn value(random: &mut Random, key: &KeyInfo) -> &'static str {
+fn value(random: &mut Random, key: &ConfigKeyInfo) -> &'static str {
     key.default.filter(|_| random.below(2) == 0).unwrap_or_else(|| random.pick(&VALUES))
 }
 
@@ -75,7 +75,8 @@ fn damaged_configuration_files_are_used_or_refused() {
             bytes = mutate(&mut random, &bytes);
         }
         case.note("server.properties", &bytes);
-        let file = |text| Sources { file: Some(("server.properties".to_owned(), text)), ..Sources::default() };
+        let file =
+            |text| StartupSources { file: Some(("server.properties".to_owned(), text)), ..StartupSources::default() };
         match properties::decode("server.properties", &bytes).and_then(|text| Config::load(&file(text))) {
             Ok(_) => used += 1,
             Err(error) => assert!(!error.to_string().is_empty()),

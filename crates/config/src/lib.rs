@@ -1,7 +1,7 @@
 //! The settings of a node: Apache Kafka's configuration keys, read from `server.properties`, from environment variables and from
 //! the command line.
 //!
-//! [`Config::load`] reads all [`Sources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks changes of
+//! [`Config::load`] reads all [`StartupSources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks changes of
 //! settings, [`in_force`] applies them, and [`describe`] lists each value with its source.
 //!
 //! | module | holds |
@@ -33,14 +33,14 @@
 //!        .doc("The number of partitions of a topic that is created without one."),
 //!    ```
 //!
-//! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to `Unresolved` instead;
+//! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to `InterdependentKeys` instead;
 //!    `load.rs` combines such values when all sources have been read.
 //! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in `dynamic/in_force.rs` and add
 //!    the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
 //!
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.
-//! Files that settings name, such as those with passwords, are read through [`Files`].
+//! Files that settings name, such as those with passwords, are read through [`FileReader`].
 
 mod definition;
 pub mod describe;
@@ -56,29 +56,40 @@ mod load;
 mod settings;
 mod sources;
 
+pub use self::ClusterConfig as Cluster;
+pub use self::ClusterTimeouts as Times;
+pub use self::FileReader as Files;
+pub use self::InitialScramUser as FirstUser;
+pub use self::LoadedConfig as Loaded;
+pub use self::LogTaskIntervals as Intervals;
+pub use self::OverriddenSetting as Overridden;
+pub use self::ProcessRoles as Roles;
+pub use self::ReplicationConfig as Replication;
+pub use self::SeedNode as NamedNode;
+pub use self::StartupSources as Sources;
 pub use definition::validator as valid;
 pub use dynamic::in_force;
-pub use dynamic::overridden::{Overridden, overridden};
+pub use dynamic::overridden::{OverriddenSetting, overridden};
 pub use error::{ConfigError, FileError, InvalidValue};
 pub use file_format::properties::{decode as read_text, read as read_properties};
 pub use file_format::{properties, text_encoding};
 pub use keys::{client_metrics, is_password, key_for_listener, limits_listener, topic};
 pub use listeners::sasl::JAAS;
-pub use load::Loaded;
+pub use load::LoadedConfig;
 pub use settings::authorization::{Authorization, STANDARD_AUTHORIZER};
-pub use settings::cluster::{Cluster, NamedNode, Roles, Times};
+pub use settings::cluster::{ClusterConfig, ClusterTimeouts, ProcessRoles, SeedNode};
 pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
-pub use settings::consumer_group_bounds::{Bounds, ConsumerBounds};
+pub use settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
 pub use settings::cordon;
 pub use settings::group_coordinator::GroupsConfig;
-pub use settings::initial_credentials::{FirstUser, LoginFile};
+pub use settings::initial_credentials::{InitialScramUser, JaasFile};
 pub use settings::listener::{Endpoint, Listener};
 pub use settings::log_cleaner::CleanerConfig;
-pub use settings::original_values::Originals;
+pub use settings::original_values::OriginalValues;
 pub use settings::quotas::{QuotaWindow, QuotaWindows};
-pub use settings::replication::{Replication, ThrottledRates, ThrottledReplicas};
+pub use settings::replication::{ReplicationConfig, ThrottledRates, ThrottledReplicas};
 pub use settings::topic::TopicConfig;
 pub use settings::transaction_coordinator::TransactionsConfig;
-pub use settings::{Config, Intervals};
-pub use sources::Sources;
-pub use sources::file_reader::Files;
+pub use settings::{Config, LogTaskIntervals};
+pub use sources::StartupSources;
+pub use sources::file_reader::FileReader;

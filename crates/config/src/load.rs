@@ -10,21 +10,21 @@ use std::time::Duration;
 
 use metadata::SecurityProtocol;
 
-use crate::definition::key_support::Rejection;
-use crate::definition::validator::Kind;
+use crate::definition::key_support::ValueRejection;
+use crate::definition::validator::ConfigType;
 use crate::error::{ConfigError, HIDDEN};
 use crate::keys;
 use crate::listeners::unused_security_keys;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
 use crate::settings::{authorization, cordon};
-use crate::sources::Sources;
-use crate::sources::merge::{Gathered, gather};
+use crate::sources::StartupSources;
+use crate::sources::merge::{MergedValues, merge};
 use crate::sources::{config_providers, environment};
 
 /// The settings of a node from all sources, with warnings for the operator.
 #[derive(Debug)]
-pub struct Loaded {
+pub struct LoadedConfig {
     /// The settings with which the node starts.
     pub config: Config,
     /// The warnings for the operator: one sentence for each key that is unknown or has no effect.
@@ -36,21 +36,21 @@ impl Config {
     ///
     /// # Errors
     /// A value is invalid, contradicts another one, or asks for something that Ottla lacks.
-    pub fn load(sources: &Sources) -> Result<Loaded, ConfigError> {
-        let gathered = gather(sources)?;
+    pub fn load(sources: &StartupSources) -> Result<LoadedConfig, ConfigError> {
+        let merged = merge(sources)?;
         // Values of config providers may be secrets, so they are removed from every error and warning.
-        let provided = gathered.provided.clone();
-        let mut loaded = Config::combine(sources, gathered).map_err(|error| provided.hide_in_error(error))?;
+        let provided = merged.provided.clone();
+        let mut loaded = Config::combine(sources, merged).map_err(|error| provided.hide_in_error(error))?;
         loaded.warnings.iter_mut().for_each(|warning| provided.hide_in_warning(warning));
         loaded.config.provided = provided;
         Ok(loaded)
     }
 
-    /// Applies the gathered values of all keys and the options in `sources`, and checks that they fit each other.
-    fn combine(sources: &Sources, gathered: Gathered) -> Result<Loaded, ConfigError> {
-        let Gathered { values, mut unreadable, warnings, has_own_listeners, login_file, first_users, .. } = gathered;
+    /// Applies the merged values of all keys and the options in `sources`, and checks that they fit each other.
+    fn combine(sources: &StartupSources, merged: MergedValues) -> Result<LoadedConfig, ConfigError> {
+        let MergedValues { values, mut unreadable, warnings, has_own_listeners, login_file, first_users, .. } = merged;
         let config = Config { login_file, first_users, ..Config::default() };
-        let mut loaded = Loaded { config, warnings };
+        let mut loaded = LoadedConfig { config, warnings };
         // A key of TLS or SASL is wrong only if a listener uses it, which is known later.
         let mut doubtful = Vec::new();
         for (key, value) in values.iter() {
@@ -161,9 +161,9 @@ impl Config {
     }
 }
 
-impl Loaded {
+impl LoadedConfig {
     /// Combines the settings that concern other nodes: their addresses, and the listeners for them.
-    fn resolve_cluster(&mut self, sources: &Sources) -> Result<(), ConfigError> {
+    fn resolve_cluster(&mut self, sources: &StartupSources) -> Result<(), ConfigError> {
         let Config { unresolved, listeners, cluster, .. } = &mut self.config;
         let naming = &unresolved.naming;
         cluster.takes_nodes = sources.takes_nodes;
@@ -231,7 +231,7 @@ impl Loaded {
         let Some(found) = keys::find_for_listener(key) else {
             return self.set_unknown(key, value);
         };
-        let is_secret = keys::is_secret(key) || found.info().kind == Kind::Password;
+        let is_secret = keys::is_secret(key) || found.info().kind == ConfigType::Password;
         let shown = if is_secret { HIDDEN } else { value };
         let applied = match found.info().name == key {
             true => found.apply(&mut self.config, value),
@@ -241,8 +241,8 @@ impl Loaded {
             }
         };
         let no_effect = applied.map_err(|rejection| match rejection {
-            Rejection::Invalid { reason, .. } => ConfigError::invalid(key, shown, reason),
-            Rejection::Unsupported(reason) => {
+            ValueRejection::Invalid { reason, .. } => ConfigError::invalid(key, shown, reason),
+            ValueRejection::Unsupported(reason) => {
                 ConfigError::Unsupported { key: key.to_owned(), value: shown.to_owned(), reason }
             }
         })?;

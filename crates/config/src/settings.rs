@@ -23,17 +23,17 @@ use std::time::Duration;
 use record::BrokerId;
 
 use authorization::Authorization;
-use cluster::Cluster;
+use cluster::ClusterConfig;
 use connection_limits::ConnectionLimits;
 use group_coordinator::GroupsConfig;
-use initial_credentials::{FirstUser, LoginFile};
-use interdependent_keys::Unresolved;
+use initial_credentials::{InitialScramUser, JaasFile};
+use interdependent_keys::InterdependentKeys;
 use listener::Listener;
 use log_cleaner::CleanerConfig;
-use original_values::Originals;
-use provided_values::Provided;
+use original_values::OriginalValues;
+use provided_values::ProvidedValues;
 use quotas::QuotaWindows;
-use replication::Replication;
+use replication::ReplicationConfig;
 use topic::TopicConfig;
 use transaction_coordinator::TransactionsConfig;
 
@@ -43,7 +43,7 @@ pub struct Config {
     /// The id of this node (`node.id`, or its older name `broker.id`).
     pub node_id: BrokerId,
     /// The settings of this node as a member of a cluster, such as its roles and the nodes that it joins.
-    pub cluster: Cluster,
+    pub cluster: ClusterConfig,
     /// The directories for partitions, at least one (`log.dirs`).
     pub log_dirs: Vec<PathBuf>,
     /// The directory for the metadata log (`metadata.log.dir`). By default the first of [`Config::log_dirs`].
@@ -87,37 +87,37 @@ pub struct Config {
     /// one per core.
     pub recovery_threads: usize,
     /// The intervals between the periodic tasks on logs, such as retention.
-    pub tasks: Intervals,
+    pub tasks: LogTaskIntervals,
     /// The settings of the log cleaner, which compacts logs.
     pub cleaner: CleanerConfig,
     /// The time in which each old segment is checked once for damage (`ottla.scrub.interval.ms`); 0 for never.
     pub scrub_interval: Duration,
     /// The settings of replication between brokers.
-    pub replication: Replication,
+    pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
     pub groups: GroupsConfig,
     /// The settings of the transaction coordinator, and of `__transaction_state`.
     pub transactions: TransactionsConfig,
     /// The lifetimes of delegation tokens.
-    pub tokens: TokenTimes,
+    pub tokens: DelegationTokenConfig,
     /// The settings of the audit log.
-    pub audit: Audit,
+    pub audit: AuditLogConfig,
     /// The windows over which the quotas of clients are measured.
     pub quotas: QuotaWindows,
     /// The use of ACLs (`authorizer.class.name`).
     pub authorization: Authorization,
     /// The JAAS file that `KAFKA_OPTS` names; `None` without one.
-    pub login_file: Option<LoginFile>,
+    pub login_file: Option<JaasFile>,
     /// The users of SCRAM that variables give to a new cluster.
-    pub first_users: Vec<FirstUser>,
+    pub first_users: Vec<InitialScramUser>,
     /// `true` if brokers on other machines may use the listener for controllers, although the settings name no other node.
     pub expects_brokers: bool,
     /// The values that were set at startup, by configuration key, with those of config providers filled in.
-    pub originals: Originals,
+    pub originals: OriginalValues,
     /// The keys in [`Config::originals`] with values of config providers, which must not be shown.
-    pub(crate) provided: Provided,
+    pub(crate) provided: ProvidedValues,
     /// The values of keys that are combined when all sources of settings are read.
-    pub(crate) unresolved: Unresolved,
+    pub(crate) unresolved: InterdependentKeys,
 }
 
 impl Config {
@@ -131,7 +131,7 @@ impl Default for Config {
     fn default() -> Self {
         Config {
             node_id: BrokerId(1),
-            cluster: Cluster::default(),
+            cluster: ClusterConfig::default(),
             log_dirs: vec![PathBuf::from("./ottla-data")],
             metadata_dir: PathBuf::from("./ottla-data"),
             cordoned_log_dirs: Vec::new(),
@@ -152,45 +152,45 @@ impl Default for Config {
             login_bytes_max: 512 * 1024,
             topic_defaults: TopicConfig::default(),
             recovery_threads: cores(),
-            tasks: Intervals::default(),
+            tasks: LogTaskIntervals::default(),
             cleaner: CleanerConfig::default(),
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
-            replication: Replication::default(),
+            replication: ReplicationConfig::default(),
             groups: GroupsConfig::default(),
             transactions: TransactionsConfig::default(),
-            tokens: TokenTimes::default(),
-            audit: Audit::default(),
+            tokens: DelegationTokenConfig::default(),
+            audit: AuditLogConfig::default(),
             quotas: QuotaWindows::default(),
             authorization: Authorization::default(),
             login_file: None,
             first_users: Vec::new(),
             expects_brokers: false,
-            originals: Originals::default(),
-            provided: Provided::default(),
-            unresolved: Unresolved::default(),
+            originals: OriginalValues::default(),
+            provided: ProvidedValues::default(),
+            unresolved: InterdependentKeys::default(),
         }
     }
 }
 
 /// The lifetimes of delegation tokens.
 #[derive(Debug, Clone)]
-pub struct TokenTimes {
+pub struct DelegationTokenConfig {
     /// The time for which a token is valid without renewal, in milliseconds (`delegation.token.expiry.time.ms`).
     pub expiry_ms: i64,
     /// The longest time for which a token is valid with renewals, in milliseconds (`delegation.token.max.lifetime.ms`).
     pub max_lifetime_ms: i64,
 }
 
-impl Default for TokenTimes {
-    fn default() -> TokenTimes {
+impl Default for DelegationTokenConfig {
+    fn default() -> DelegationTokenConfig {
         const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-        TokenTimes { expiry_ms: DAY_MS, max_lifetime_ms: 7 * DAY_MS }
+        DelegationTokenConfig { expiry_ms: DAY_MS, max_lifetime_ms: 7 * DAY_MS }
     }
 }
 
 /// The settings of the audit log.
 #[derive(Debug, Clone)]
-pub struct Audit {
+pub struct AuditLogConfig {
     /// The file with the audit log; `None` for no log (`ottla.audit.log`).
     pub file: Option<PathBuf>,
     /// The topic with the audit log; `None` for no topic (`ottla.audit.topic`).
@@ -199,15 +199,15 @@ pub struct Audit {
     pub max_bytes: u64,
 }
 
-impl Default for Audit {
-    fn default() -> Audit {
-        Audit { file: None, topic: None, max_bytes: 1 << 30 }
+impl Default for AuditLogConfig {
+    fn default() -> AuditLogConfig {
+        AuditLogConfig { file: None, topic: None, max_bytes: 1 << 30 }
     }
 }
 
 /// The intervals between the periodic tasks on logs, such as retention.
 #[derive(Debug, Clone)]
-pub struct Intervals {
+pub struct LogTaskIntervals {
     /// The time from startup to the first run of retention and of the checkpoints (`log.initial.task.delay.ms`).
     pub initial_delay: Duration,
     /// The time between two deletions of old records (`log.retention.check.interval.ms`).
@@ -223,9 +223,9 @@ pub struct Intervals {
     pub flush_check: Duration,
 }
 
-impl Default for Intervals {
-    fn default() -> Intervals {
-        Intervals {
+impl Default for LogTaskIntervals {
+    fn default() -> LogTaskIntervals {
+        LogTaskIntervals {
             initial_delay: Duration::from_secs(30),
             retention_check: Duration::from_secs(300),
             producer_check: Duration::from_secs(600),

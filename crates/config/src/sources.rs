@@ -1,4 +1,4 @@
-//! [`Sources`]: everything from which the settings of a node are read: the file, variables, options and config providers.
+//! [`StartupSources`]: everything from which the settings of a node are read: the file, variables, options and config providers.
 
 pub mod config_providers;
 pub mod environment;
@@ -7,12 +7,12 @@ pub mod merge;
 
 use std::path::PathBuf;
 
-use file_reader::Files;
+use file_reader::FileReader;
 
 /// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of them over
 /// the defaults. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
-pub struct Sources {
+pub struct StartupSources {
     /// The name and the text of `server.properties`; `None` without a file. Errors contain the name.
     pub file: Option<(String, String)>,
     /// The names and values of all environment variables. Config providers read them also without `--env`.
@@ -22,7 +22,7 @@ pub struct Sources {
     /// `true` with `--container`: variables set keys, and the defaults and mounted files of Kafka's images apply.
     pub is_container: bool,
     /// The files that settings and variables name.
-    pub files: Files,
+    pub files: FileReader,
     /// The keys and values of `--set key=value`, in the order of the command line.
     pub overrides: Vec<(String, String)>,
     /// The log directories of `--data`, which replace `log.dirs`; empty without the option.
@@ -42,7 +42,7 @@ pub struct Sources {
     pub durable: bool,
 }
 
-impl Sources {
+impl StartupSources {
     /// Returns the value of the environment variable `name`; `None` if it is empty or not set.
     pub(crate) fn variable(&self, name: &str) -> Option<&str> {
         let found = self.environment.iter().find(|(other, _)| other == name);

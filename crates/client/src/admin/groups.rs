@@ -15,7 +15,7 @@ use wire::messages::offset_delete::{
 };
 
 use super::Admin;
-use crate::coordinator::{Coordinator, Membership, by_topic, commit_offsets, fetch_offsets, partition_outcomes};
+use crate::coordinator::{CoordinatorClient, Membership, by_topic, commit_offsets, fetch_offsets, partition_outcomes};
 use crate::{Broker, CommittedOffset, ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 pub use describe::{GroupDescription, GroupMember};
@@ -227,7 +227,7 @@ impl Admin {
         Ok(response.entries.iter().map(happening).collect())
     }
 
-    fn coordinator(&self, group: &str) -> Coordinator {
-        Coordinator::of_group(self.client.clone(), group)
+    fn coordinator(&self, group: &str) -> CoordinatorClient {
+        CoordinatorClient::of_group(self.client.clone(), group)
     }
 }

@@ -13,7 +13,7 @@ use wire::messages::write_txn_markers::{
 };
 
 use super::Admin;
-use crate::coordinator::{Coordinator, check_partitions};
+use crate::coordinator::{CoordinatorClient, check_partitions};
 use crate::{Refusal, RequestError, Topic, TopicPartition};
 
 /// A transactional id with the state of its last transaction.
@@ -97,7 +97,7 @@ impl Admin {
     /// # Errors
     /// The transactional id doesn't exist, or the broker refused or did not respond.
     pub async fn describe_transaction(&self, transactional_id: &str) -> Result<TransactionDescription, RequestError> {
-        let coordinator = Coordinator::of_transactions(self.client.clone(), transactional_id);
+        let coordinator = CoordinatorClient::of_transactions(self.client.clone(), transactional_id);
         let request = DescribeTransactionsRequest { transactional_ids: vec![transactional_id].into() };
         let described = coordinator.ask(i16::MAX, &request, |frame| {
             let response = frame.read::<DescribeTransactionsResponse<'_>>()?;
@@ -161,7 +161,7 @@ impl Admin {
     /// # Errors
     /// The broker refused or did not respond.
     pub async fn abort_transaction(&self, transactional_id: &str) -> Result<(), RequestError> {
-        let coordinator = Coordinator::of_transactions(self.client.clone(), transactional_id);
+        let coordinator = CoordinatorClient::of_transactions(self.client.clone(), transactional_id);
         // As Kafka's tools do: a producer that goes on with this id sets its own timeout.
         let request = InitProducerIdRequest {
             transactional_id: Some(transactional_id),

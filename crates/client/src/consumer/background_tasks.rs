@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::partition_reader::PartitionReader;
-use super::task_result::TaskResult;
+use super::task_result::ConsumerTaskResult;
 use super::{Consumer, PollError};
 use crate::{Client, RequestError, Topic};
 
@@ -45,15 +45,15 @@ impl Consumer {
         next.unwrap_or(now + LOOK_AGAIN).min(self.refresh)
     }
 
-    fn take(&mut self, done: TaskResult) -> Result<(), PollError> {
+    fn take(&mut self, done: ConsumerTaskResult) -> Result<(), PollError> {
         match done {
-            TaskResult::Fetched(fetched) => self.take_fetched(fetched),
-            TaskResult::LookedUp(topic, found) => {
+            ConsumerTaskResult::Fetched(fetched) => self.take_fetched(fetched),
+            ConsumerTaskResult::LookedUp(topic, found) => {
                 self.looking_up.retain(|looked_up| *looked_up != topic);
                 self.take_topic(&topic, found)
             }
-            TaskResult::Reset(token, found) => self.take_reset(token, found),
-            TaskResult::Validated(changed, end) => self.take_validated(&changed, end),
+            ConsumerTaskResult::Reset(token, found) => self.take_reset(token, found),
+            ConsumerTaskResult::Validated(changed, end) => self.take_validated(&changed, end),
         }
     }
 
@@ -66,7 +66,7 @@ impl Consumer {
         let (client, topic) = (self.client.clone(), Arc::clone(topic));
         self.tasks.spawn(async move {
             let found = client.refresh_topic(&topic, false).await;
-            TaskResult::LookedUp(topic, found)
+            ConsumerTaskResult::LookedUp(topic, found)
         });
     }
 

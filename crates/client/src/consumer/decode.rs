@@ -10,7 +10,7 @@ use super::{ConsumerRecord, Damage};
 
 /// The offsets of the records that a consumer wants from a batch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct WantedRecords {
+pub(super) struct WantedOffsets {
     /// The offset of the first wanted record.
     pub(super) from: Offset,
     /// The offset after the last wanted record; `None` without a limit.
@@ -18,7 +18,7 @@ pub(super) struct WantedRecords {
     pub(super) check_crc: bool,
 }
 
-impl WantedRecords {
+impl WantedOffsets {
     fn contains(&self, offset: Offset) -> bool {
         offset >= self.from && self.end.is_none_or(|end| offset < end)
     }
@@ -27,7 +27,7 @@ impl WantedRecords {
 /// Decodes `batch` and appends those of its records whose offsets are in `span` to `out`. Appends nothing if a record is damaged.
 pub(super) fn decode_batch(
     batch: &Batch<'_>,
-    span: WantedRecords,
+    span: WantedOffsets,
     (topic, partition): (&Arc<str>, PartitionIndex),
     scratch: &mut Vec<u8>,
     out: &mut impl Extend<ConsumerRecord>,
@@ -39,7 +39,7 @@ pub(super) fn decode_batch(
     if batch.header().attributes.is_control() {
         return Ok(());
     }
-    let mut arena = Arena { bytes: Vec::with_capacity(batch.body().len()) };
+    let mut arena = RecordArena { bytes: Vec::with_capacity(batch.body().len()) };
     let mut parts = Vec::new();
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
     let limits = Limits { max_ratio: usize::MAX, ..Limits::default() };
@@ -56,11 +56,11 @@ pub(super) fn decode_batch(
 }
 
 /// One allocation for all keys, values and headers of a batch.
-struct Arena {
+struct RecordArena {
     bytes: Vec<u8>,
 }
 
-/// A record whose key, value and headers are ranges in the [`Arena`].
+/// A record whose key, value and headers are ranges in the [`RecordArena`].
 struct RecordParts {
     offset: Offset,
     timestamp: Timestamp,
@@ -69,7 +69,7 @@ struct RecordParts {
     headers: Vec<(Range<usize>, Option<Range<usize>>)>,
 }
 
-impl Arena {
+impl RecordArena {
     fn keep(&mut self, record: &Record<'_>) -> RecordParts {
         RecordParts {
             offset: record.offset,

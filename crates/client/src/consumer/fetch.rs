@@ -10,9 +10,9 @@ use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData};
 
 use super::aborted_transactions::AbortedTransactions;
-use super::fetch_session::{FetchTarget, Forgotten, SessionRequest};
+use super::fetch_session::{FetchSessionRequest, FetchTarget, ForgottenPartition};
 use super::partition_reader::PartitionReader;
-use super::task_result::{FetchResult, LeaderChange, TaskResult};
+use super::task_result::{ConsumerTaskResult, FetchResult, LeaderChange};
 use super::{Consumer, ConsumerConfig, PollError};
 use crate::{CallError, Client, Refusal, RequestError};
 
@@ -200,10 +200,10 @@ async fn ask(
     config: ConsumerConfig,
     leader: BrokerId,
     wanted: Vec<FetchTarget>,
-    plan: SessionRequest,
-) -> TaskResult {
+    plan: FetchSessionRequest,
+) -> ConsumerTaskResult {
     let frame = exchange(&client, &config, leader, &wanted, &plan).await;
-    TaskResult::Fetched(FetchResult { leader, wanted, frame })
+    ConsumerTaskResult::Fetched(FetchResult { leader, wanted, frame })
 }
 
 async fn exchange(
@@ -211,10 +211,10 @@ async fn exchange(
     config: &ConsumerConfig,
     leader: BrokerId,
     wanted: &[FetchTarget],
-    plan: &SessionRequest,
+    plan: &FetchSessionRequest,
 ) -> Result<ResponseFrame, CallError> {
-    let SessionRequest { id, epoch, named, forgotten } = plan;
-    let same_topic = |a: &Forgotten, b: &Forgotten| (&a.topic, a.topic_id) == (&b.topic, b.topic_id);
+    let FetchSessionRequest { id, epoch, named, forgotten } = plan;
+    let same_topic = |a: &ForgottenPartition, b: &ForgottenPartition| (&a.topic, a.topic_id) == (&b.topic, b.topic_id);
     let request = FetchRequest {
         max_wait_ms: i32::try_from(config.max_wait.as_millis()).unwrap_or(i32::MAX),
         min_bytes: config.min_bytes,
@@ -246,8 +246,8 @@ fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [FetchTarget]) -> FetchT
     }
 }
 
-fn forgotten_topic(forgotten: &[Forgotten]) -> ForgottenTopic<'_> {
-    let partition = |forgotten: &Forgotten| forgotten.partition.0;
+fn forgotten_topic(forgotten: &[ForgottenPartition]) -> ForgottenTopic<'_> {
+    let partition = |forgotten: &ForgottenPartition| forgotten.partition.0;
     ForgottenTopic {
         topic: &forgotten[0].topic,
         topic_id: forgotten[0].topic_id,

@@ -21,11 +21,11 @@ pub(super) struct FetchTarget {
     pub(super) leader_epoch: LeaderEpoch,
 }
 
-type Key = (Arc<str>, PartitionIndex);
+type PartitionKey = (Arc<str>, PartitionIndex);
 
 /// A partition to remove from a fetch session, because it is no longer read.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Forgotten {
+pub(super) struct ForgottenPartition {
     pub(super) topic: Arc<str>,
     pub(super) topic_id: TopicId,
     pub(super) partition: PartitionIndex,
@@ -33,28 +33,28 @@ pub(super) struct Forgotten {
 
 /// The fields of the next Fetch request that belong to its fetch session (KIP-227).
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct SessionRequest {
+pub(super) struct FetchSessionRequest {
     pub(super) id: i32,
     pub(super) epoch: i32,
     pub(super) named: Vec<FetchTarget>,
-    pub(super) forgotten: Vec<Forgotten>,
+    pub(super) forgotten: Vec<ForgottenPartition>,
 }
 
 /// The fetch session of a consumer with one leader (KIP-227).
 #[derive(Debug, Default)]
-pub(super) struct Session {
+pub(super) struct FetchSession {
     id: i32,
     /// The number of the next request within the fetch session; 0 starts a new session.
     epoch: i32,
     /// The partitions that the broker remembers for the fetch session after the last request, each with the topic id, offset and
     /// leader epoch that it knows.
-    kept: HashMap<Key, (TopicId, Offset, LeaderEpoch)>,
+    kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch)>,
 }
 
-impl Session {
+impl FetchSession {
     /// Returns the session fields for the next Fetch request, which is to read the partitions `wanted`. Only one request may be
     /// under way at a time.
-    pub(super) fn plan(&mut self, wanted: &[FetchTarget]) -> SessionRequest {
+    pub(super) fn plan(&mut self, wanted: &[FetchTarget]) -> FetchSessionRequest {
         let key = |wanted: &FetchTarget| (Arc::clone(&wanted.topic), wanted.partition);
         let value = |wanted: &FetchTarget| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
         let is_other_topic =
@@ -68,10 +68,10 @@ impl Session {
         }
         let is_news = |wanted: &&FetchTarget| self.kept.get(&key(wanted)) != Some(&value(wanted));
         let named: Vec<FetchTarget> = wanted.iter().filter(is_news).cloned().collect();
-        let now: HashMap<Key, _> = wanted.iter().map(|wanted| (key(wanted), value(wanted))).collect();
+        let now: HashMap<PartitionKey, _> = wanted.iter().map(|wanted| (key(wanted), value(wanted))).collect();
         let gone = self.kept.iter().filter(|(key, _)| !now.contains_key(*key));
-        let mut forgotten: Vec<Forgotten> = gone
-            .map(|((topic, partition), (topic_id, ..))| Forgotten {
+        let mut forgotten: Vec<ForgottenPartition> = gone
+            .map(|((topic, partition), (topic_id, ..))| ForgottenPartition {
                 topic: Arc::clone(topic),
                 topic_id: *topic_id,
                 partition: *partition,
@@ -79,7 +79,7 @@ impl Session {
             .collect();
         forgotten.sort();
         self.kept = now;
-        SessionRequest { id: self.id, epoch: self.epoch, named, forgotten }
+        FetchSessionRequest { id: self.id, epoch: self.epoch, named, forgotten }
     }
 
     /// Records a successful Fetch response. `id` is the session id in it; 0 means that the broker keeps no session.

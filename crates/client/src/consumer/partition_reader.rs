@@ -9,7 +9,7 @@ use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
 use tokio::time::Instant;
 
 use super::aborted_transactions::AbortedTransactions;
-use super::decode::{WantedRecords, decode_batch};
+use super::decode::{WantedOffsets, decode_batch};
 use super::{ConsumerRecord, Damage};
 use crate::{BrokerId, Partition, Topic, TopicPartition};
 
@@ -42,11 +42,11 @@ pub(super) struct PartitionReader {
     /// `true` while an offset is being looked up or checked without which the reader cannot go on.
     pub(super) busy: bool,
     /// The temporary errors of the partition since its last success; `None` if there were none.
-    failing: Option<Failing>,
+    failing: Option<RetryBackoff>,
 }
 
 /// A series of temporary errors of one partition, without a success between them.
-struct Failing {
+struct RetryBackoff {
     since: Instant,
     tries: u32,
     not_before: Instant,
@@ -133,7 +133,7 @@ impl PartitionReader {
     /// Records an error and delays the next request. `pause` gives the delay for the number of earlier errors. Returns `true`
     /// when there were only errors for `patience`, and again each time that `patience` passes.
     pub(super) fn fail(&mut self, now: Instant, patience: Duration, pause: impl FnOnce(u32) -> Duration) -> bool {
-        let failing = self.failing.get_or_insert(Failing { since: now, tries: 0, not_before: now });
+        let failing = self.failing.get_or_insert(RetryBackoff { since: now, tries: 0, not_before: now });
         failing.not_before = now + pause(failing.tries);
         failing.tries += 1;
         let is_over = now.duration_since(failing.since) >= patience;
@@ -213,7 +213,7 @@ impl PartitionReader {
             let batch: Batch<'_> = next?;
             let (len, next_offset) = (batch.bytes().len(), batch.header().next_offset());
             if next_offset > self.position && self.end.is_none_or(|end| self.position < end) {
-                let span = WantedRecords { from: self.position, end: self.end, check_crc };
+                let span = WantedOffsets { from: self.position, end: self.end, check_crc };
                 if !arrived.aborted.skips(&batch, scratch) {
                     decode_batch(&batch, span, (&self.topic, self.partition), scratch, out)?;
                 }

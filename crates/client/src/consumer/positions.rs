@@ -5,7 +5,7 @@ use tokio::time::Instant;
 
 use super::config::{Reset, Start};
 use super::partition_reader::{NO_POSITION, PartitionReader};
-use super::task_result::TaskResult;
+use super::task_result::ConsumerTaskResult;
 use super::{Consumer, PollError};
 use crate::{Client, ErrorCode, Isolation, OffsetSpec, Refusal, RequestError, TopicPartition};
 
@@ -62,7 +62,7 @@ impl Consumer {
         let (client, isolation) = (self.client.clone(), self.config.isolation);
         self.tasks.spawn(async move {
             let found = look_up(&client, &[partition], spec, isolation).await;
-            TaskResult::Reset(token, found.map(|found| found.first().copied().flatten().unwrap_or_default()))
+            ConsumerTaskResult::Reset(token, found.map(|found| found.first().copied().flatten().unwrap_or_default()))
         });
         Ok(())
     }

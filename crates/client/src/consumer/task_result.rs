@@ -9,7 +9,7 @@ use super::fetch_session::FetchTarget;
 use crate::{CallError, RequestError, Topic};
 
 /// The result of one background task, which has sent a request for a consumer.
-pub(super) enum TaskResult {
+pub(super) enum ConsumerTaskResult {
     /// A Fetch request has ended, with a response or an error.
     Fetched(FetchResult),
     /// The lookup of a topic's metadata has ended: the name of the topic, and the metadata or the error.

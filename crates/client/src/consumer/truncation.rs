@@ -8,7 +8,7 @@ use wire::messages::offset_for_leader_epoch::{
 };
 
 use super::partition_reader::PartitionReader;
-use super::task_result::{LeaderChange, TaskResult};
+use super::task_result::{ConsumerTaskResult, LeaderChange};
 use super::{Consumer, PollError, Reset};
 use crate::{Client, Refusal, RequestError, TopicPartition};
 
@@ -25,7 +25,7 @@ impl Consumer {
         let (client, partition, last_epoch) = (self.client.clone(), reader.topic_partition(), reader.last_epoch());
         self.tasks.spawn(async move {
             let end = end_of_epoch(&client, &partition, &changed, last_epoch).await;
-            TaskResult::Validated(changed, end)
+            ConsumerTaskResult::Validated(changed, end)
         });
     }
 

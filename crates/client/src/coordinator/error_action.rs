@@ -4,7 +4,7 @@ use wire::ErrorCode;
 
 /// The kind of a group member's request, on which the right reaction to an error code in the response depends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestKind {
+pub(crate) enum GroupRequestKind {
     Join,
     Sync,
     Heartbeat,
@@ -34,8 +34,8 @@ pub(crate) enum ErrorAction {
 }
 
 /// Returns the next step after a response with this error code.
-pub(crate) fn action_for(request: RequestKind, code: ErrorCode) -> ErrorAction {
-    use RequestKind::{Commit, ConsumerHeartbeat, Heartbeat, Join, Sync};
+pub(crate) fn action_for(request: GroupRequestKind, code: ErrorCode) -> ErrorAction {
+    use GroupRequestKind::{Commit, ConsumerHeartbeat, Heartbeat, Join, Sync};
     match (request, code) {
         (_, ErrorCode::NONE) => ErrorAction::Proceed,
         (_, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => ErrorAction::Retry,
@@ -65,11 +65,11 @@ mod tests {
     fn each_error_code_has_its_action() {
         use ErrorAction::{Fail, FindCoordinator, Proceed, Rejoin, RejoinEmpty, RejoinWithoutId, Retry, RetryWithId};
         let columns = [
-            RequestKind::Join,
-            RequestKind::Sync,
-            RequestKind::Heartbeat,
-            RequestKind::ConsumerHeartbeat,
-            RequestKind::Commit,
+            GroupRequestKind::Join,
+            GroupRequestKind::Sync,
+            GroupRequestKind::Heartbeat,
+            GroupRequestKind::ConsumerHeartbeat,
+            GroupRequestKind::Commit,
         ];
         let rows = [
             (ErrorCode::NONE, [Proceed; 5]),

@@ -17,7 +17,7 @@ const LONGEST_TOPIC: usize = 249;
 /// The error for metadata of a group member that does not follow its format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the metadata of a group member is malformed")]
-pub(crate) struct InvalidMetadata;
+pub(crate) struct InvalidMemberMetadata;
 
 /// The subscription of a member, as the member that assigns sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -50,10 +50,10 @@ impl MemberSubscription {
     }
 
     /// Decodes a member's subscription of any version. Missing fields get their defaults, and unknown ones are ignored.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<MemberSubscription, InvalidMetadata> {
-        let mut input = Input(bytes);
+    pub(crate) fn decode(bytes: &[u8]) -> Result<MemberSubscription, InvalidMemberMetadata> {
+        let mut input = MemberMetadataDecoder(bytes);
         let version = input.version()?;
-        let topics = input.list(Input::text)?;
+        let topics = input.list(MemberMetadataDecoder::text)?;
         let user_data = input.bytes()?.map(<[u8]>::to_vec);
         let owned = if version >= 1 { input.partitions()? } else { Vec::new() };
         let generation = if version >= 2 { input.i32()? } else { -1 };
@@ -72,11 +72,11 @@ pub(crate) fn encode_assignment(partitions: &[TopicPartition]) -> Vec<u8> {
 }
 
 /// Decodes the assignment of one member to its partitions. No bytes mean no partitions.
-pub(crate) fn decode_assignment(bytes: &[u8]) -> Result<Vec<TopicPartition>, InvalidMetadata> {
+pub(crate) fn decode_assignment(bytes: &[u8]) -> Result<Vec<TopicPartition>, InvalidMemberMetadata> {
     if bytes.is_empty() {
         return Ok(Vec::new());
     }
-    let mut input = Input(bytes);
+    let mut input = MemberMetadataDecoder(bytes);
     input.version()?;
     input.partitions()
 }
@@ -103,8 +103,8 @@ pub(crate) fn encode_sticky(had: &[TopicPartition], generation: i32) -> Vec<u8> 
 
 /// Decodes the user data of the assignor `sticky`: the last partitions of a member and their generation, which is -1 in the first
 /// version of the format.
-pub(crate) fn decode_sticky(bytes: &[u8]) -> Result<(Vec<TopicPartition>, i32), InvalidMetadata> {
-    let mut input = Input(bytes);
+pub(crate) fn decode_sticky(bytes: &[u8]) -> Result<(Vec<TopicPartition>, i32), InvalidMemberMetadata> {
+    let mut input = MemberMetadataDecoder(bytes);
     let had = input.partitions()?;
     let generation = if input.0.is_empty() { -1 } else { input.i32()? };
     Ok((had, generation))
@@ -116,8 +116,8 @@ pub(crate) fn encode_cooperative(generation: i32) -> Vec<u8> {
 }
 
 /// Decodes the user data of the assignor `cooperative-sticky`: the generation in which a member got its partitions.
-pub(crate) fn decode_cooperative(bytes: &[u8]) -> Result<i32, InvalidMetadata> {
-    Input(bytes).i32()
+pub(crate) fn decode_cooperative(bytes: &[u8]) -> Result<i32, InvalidMemberMetadata> {
+    MemberMetadataDecoder(bytes).i32()
 }
 
 fn put_len(out: &mut Vec<u8>, len: usize) {
@@ -161,38 +161,38 @@ pub(crate) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>
 }
 
 /// The part of a member's metadata that is not decoded yet.
-struct Input<'a>(&'a [u8]);
+struct MemberMetadataDecoder<'a>(&'a [u8]);
 
-impl<'a> Input<'a> {
-    fn take(&mut self, len: usize) -> Result<&'a [u8], InvalidMetadata> {
-        let (taken, rest) = self.0.split_at_checked(len).ok_or(InvalidMetadata)?;
+impl<'a> MemberMetadataDecoder<'a> {
+    fn take(&mut self, len: usize) -> Result<&'a [u8], InvalidMemberMetadata> {
+        let (taken, rest) = self.0.split_at_checked(len).ok_or(InvalidMemberMetadata)?;
         self.0 = rest;
         Ok(taken)
     }
 
-    fn i16(&mut self) -> Result<i16, InvalidMetadata> {
+    fn i16(&mut self) -> Result<i16, InvalidMemberMetadata> {
         Ok(i16::from_be_bytes(self.take(2)?.try_into().expect("it has two bytes")))
     }
 
-    fn i32(&mut self) -> Result<i32, InvalidMetadata> {
+    fn i32(&mut self) -> Result<i32, InvalidMemberMetadata> {
         Ok(i32::from_be_bytes(self.take(4)?.try_into().expect("it has four bytes")))
     }
 
-    fn version(&mut self) -> Result<i16, InvalidMetadata> {
-        self.i16().and_then(|version| if version < 0 { Err(InvalidMetadata) } else { Ok(version) })
+    fn version(&mut self) -> Result<i16, InvalidMemberMetadata> {
+        self.i16().and_then(|version| if version < 0 { Err(InvalidMemberMetadata) } else { Ok(version) })
     }
 
-    fn nullable_text(&mut self) -> Result<Option<String>, InvalidMetadata> {
+    fn nullable_text(&mut self) -> Result<Option<String>, InvalidMemberMetadata> {
         let Ok(len) = usize::try_from(self.i16()?) else { return Ok(None) };
-        let text = std::str::from_utf8(self.take(len)?).map_err(|_| InvalidMetadata)?;
+        let text = std::str::from_utf8(self.take(len)?).map_err(|_| InvalidMemberMetadata)?;
         Ok(Some(text.to_owned()))
     }
 
-    fn text(&mut self) -> Result<String, InvalidMetadata> {
-        self.nullable_text()?.ok_or(InvalidMetadata)
+    fn text(&mut self) -> Result<String, InvalidMemberMetadata> {
+        self.nullable_text()?.ok_or(InvalidMemberMetadata)
     }
 
-    fn bytes(&mut self) -> Result<Option<&'a [u8]>, InvalidMetadata> {
+    fn bytes(&mut self) -> Result<Option<&'a [u8]>, InvalidMemberMetadata> {
         let Ok(len) = usize::try_from(self.i32()?) else { return Ok(None) };
         self.take(len).map(Some)
     }
@@ -200,8 +200,8 @@ impl<'a> Input<'a> {
     /// Decodes a list, each entry with `one`. The list grows with its entries; the declared length allocates nothing.
     fn list<T>(
         &mut self,
-        mut one: impl FnMut(&mut Self) -> Result<T, InvalidMetadata>,
-    ) -> Result<Vec<T>, InvalidMetadata> {
+        mut one: impl FnMut(&mut Self) -> Result<T, InvalidMemberMetadata>,
+    ) -> Result<Vec<T>, InvalidMemberMetadata> {
         (0..self.i32()?.max(0)).try_fold(Vec::new(), |mut list, _| {
             list.push(one(self)?);
             Ok(list)
@@ -209,12 +209,12 @@ impl<'a> Input<'a> {
     }
 
     /// Decodes a topic name. It is copied for each partition, so longer names than topics can have are rejected.
-    fn topic(&mut self) -> Result<String, InvalidMetadata> {
-        self.text().and_then(|name| if name.len() > LONGEST_TOPIC { Err(InvalidMetadata) } else { Ok(name) })
+    fn topic(&mut self) -> Result<String, InvalidMemberMetadata> {
+        self.text().and_then(|name| if name.len() > LONGEST_TOPIC { Err(InvalidMemberMetadata) } else { Ok(name) })
     }
 
-    fn partitions(&mut self) -> Result<Vec<TopicPartition>, InvalidMetadata> {
-        let topics = self.list(|input| Ok((input.topic()?, input.list(Input::i32)?)))?;
+    fn partitions(&mut self) -> Result<Vec<TopicPartition>, InvalidMemberMetadata> {
+        let topics = self.list(|input| Ok((input.topic()?, input.list(MemberMetadataDecoder::i32)?)))?;
         let of_topic = |(topic, partitions): (String, Vec<i32>)| {
             let named = move |partition| TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
             partitions.into_iter().map(named)

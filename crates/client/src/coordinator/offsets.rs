@@ -11,7 +11,7 @@ use wire::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics, OffsetFetchResponse,
 };
 
-use super::requests::Coordinator;
+use super::requests::CoordinatorClient;
 use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// The last version of OffsetCommit and OffsetFetch that names topics. Later versions use topic ids.
@@ -51,12 +51,12 @@ impl Membership {
 }
 
 /// The partition numbers of each topic.
-type ByTopic<'a> = BTreeMap<&'a str, Vec<i32>>;
+type PartitionsByTopic<'a> = BTreeMap<&'a str, Vec<i32>>;
 
 /// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without a committed
 /// offset are left out.
 pub(crate) async fn fetch(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     partitions: Option<&[TopicPartition]>,
 ) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
     let by_topic = partitions.map(super::member_metadata::by_topic);
@@ -64,7 +64,7 @@ pub(crate) async fn fetch(
     coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
 }
 
-fn fetch_request<'a>(group: &'a str, topics: Option<&'a ByTopic<'a>>) -> OffsetFetchRequest<'a> {
+fn fetch_request<'a>(group: &'a str, topics: Option<&'a PartitionsByTopic<'a>>) -> OffsetFetchRequest<'a> {
     let one = |(&name, partitions): (&&'a str, &'a Vec<i32>)| OffsetFetchRequestTopic {
         name,
         partition_indexes: partitions.as_slice().into(),
@@ -90,7 +90,7 @@ fn fetch_request<'a>(group: &'a str, topics: Option<&'a ByTopic<'a>>) -> OffsetF
 }
 
 fn read_fetched(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     frame: &ResponseFrame,
 ) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
     let response = frame.read::<OffsetFetchResponse<'_>>()?;
@@ -143,7 +143,7 @@ fn committed(
 
 /// Commits the offsets of a group with one request. Returns the result for each partition.
 pub(crate) async fn commit_once(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     membership: &Membership,
     offsets: &BTreeMap<TopicPartition, CommittedOffset>,
 ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
@@ -153,7 +153,7 @@ pub(crate) async fn commit_once(
 
 /// Commits the offsets of a group and retries while the coordinator is not ready. Returns the result for each partition.
 pub(crate) async fn commit(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     membership: &Membership,
     offsets: &BTreeMap<TopicPartition, CommittedOffset>,
 ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {

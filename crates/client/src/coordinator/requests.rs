@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use wire::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
 use wire::{ErrorCode, Message, Request};
 
-use super::error_action::{ErrorAction, RequestKind, action_for};
+use super::error_action::{ErrorAction, GroupRequestKind, action_for};
 use crate::mutex::lock;
 use crate::{Address, Broker, Client, Refusal, RequestError};
 
@@ -18,7 +18,7 @@ const GROUP: i8 = 0;
 const TRANSACTIONS: i8 = 1;
 
 /// The broker that coordinates one group or one transactional producer, with its cached address.
-pub(crate) struct Coordinator {
+pub(crate) struct CoordinatorClient {
     client: Client,
     key_type: i8,
     /// The group id or the transactional id.
@@ -26,13 +26,13 @@ pub(crate) struct Coordinator {
     known: Mutex<Option<Broker>>,
 }
 
-impl Coordinator {
-    pub(crate) fn of_group(client: Client, group: impl Into<String>) -> Coordinator {
-        Coordinator { client, key_type: GROUP, name: group.into(), known: Mutex::new(None) }
+impl CoordinatorClient {
+    pub(crate) fn of_group(client: Client, group: impl Into<String>) -> CoordinatorClient {
+        CoordinatorClient { client, key_type: GROUP, name: group.into(), known: Mutex::new(None) }
     }
 
-    pub(crate) fn of_transactions(client: Client, transactional_id: impl Into<String>) -> Coordinator {
-        Coordinator { client, key_type: TRANSACTIONS, name: transactional_id.into(), known: Mutex::new(None) }
+    pub(crate) fn of_transactions(client: Client, transactional_id: impl Into<String>) -> CoordinatorClient {
+        CoordinatorClient { client, key_type: TRANSACTIONS, name: transactional_id.into(), known: Mutex::new(None) }
     }
 
     /// Returns the group id or the transactional id.
@@ -86,7 +86,7 @@ impl Coordinator {
 
     /// Removes the coordinator from the cache if the error means that another broker may coordinate the group.
     pub(crate) fn handle_error(&self, error: &RequestError) {
-        let elsewhere = |code| action_for(RequestKind::Heartbeat, code) == ErrorAction::FindCoordinator;
+        let elsewhere = |code| action_for(GroupRequestKind::Heartbeat, code) == ErrorAction::FindCoordinator;
         if error.code().is_none_or(elsewhere) {
             self.forget();
         }
@@ -103,7 +103,7 @@ impl Coordinator {
         self.ask_or_know(ceiling, request, read, |_| None).await
     }
 
-    /// Sends a request that is not safe to repeat, and retries like [`Coordinator::ask`]. After an attempt without a response,
+    /// Sends a request that is not safe to repeat, and retries like [`CoordinatorClient::ask`]. After an attempt without a response,
     /// `done` returns the result if the error of a later attempt shows that the earlier one succeeded.
     pub(crate) async fn ask_or_know<'q, Q: Request + Message<'q>, T>(
         &self,

@@ -10,15 +10,15 @@ use std::collections::BTreeMap;
 use crate::{Assignor, TopicPartition};
 use member::named;
 
-pub(crate) use member::Member;
+pub(crate) use member::SubscribedMember;
 
 /// The partitions of each member, by member id. Members without partitions are included.
 pub(crate) type Assignments = BTreeMap<String, Vec<TopicPartition>>;
 
 /// Assigns the partitions of all subscribed topics to `members`. `counts` has the number of partitions of each topic; a missing
 /// topic has none.
-pub(crate) fn assign(assignor: Assignor, members: &[Member], counts: &BTreeMap<String, i32>) -> Assignments {
-    let mut members: Vec<&Member> = members.iter().collect();
+pub(crate) fn assign(assignor: Assignor, members: &[SubscribedMember], counts: &BTreeMap<String, i32>) -> Assignments {
+    let mut members: Vec<&SubscribedMember> = members.iter().collect();
     members.sort_by(|a, b| a.rank().cmp(&b.rank()));
     let assigned = match assignor {
         Assignor::Range => range(&members, counts),
@@ -29,13 +29,13 @@ pub(crate) fn assign(assignor: Assignor, members: &[Member], counts: &BTreeMap<S
             sticky::held_back(&members, wanted)
         }
     };
-    let id = |member: &&Member| member.id.clone();
+    let id = |member: &&SubscribedMember| member.id.clone();
     members.iter().map(id).zip(assigned).collect()
 }
 
 /// Gives each member a range of each topic's partitions, as Kafka's assignor `range` does. The first members get one more if the
 /// number is not divisible.
-fn range(members: &[&Member], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPartition>> {
+fn range(members: &[&SubscribedMember], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     for (topic, &count) in counts {
         let readers: Vec<usize> = (0..members.len()).filter(|&index| members[index].reads(topic)).collect();
@@ -51,7 +51,7 @@ fn range(members: &[&Member], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPa
 }
 
 /// Gives each partition to the next member in turn that reads its topic, as Kafka's assignor `roundrobin` does.
-fn round_robin(members: &[&Member], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPartition>> {
+fn round_robin(members: &[&SubscribedMember], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     let mut turn = 0;
     for (topic, &count) in counts {

@@ -19,14 +19,14 @@ use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberI
 use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse};
 
 use super::assignment_diff::{AssignmentDiff, diff};
-use super::assignor::{Assignments, Member};
+use super::assignor::{Assignments, SubscribedMember};
 use super::config::{Assignor, GroupConfig, Subscription};
 use super::member_common::{
-    CoordinatorLink, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
-use super::member_state::Change;
-use super::shared_state::Shared;
-use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use super::member_state::AssignmentChange;
+use super::shared_state::SharedMemberState;
+use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::member_metadata::{self, MemberSubscription};
 use crate::coordinator::offsets::Membership;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
@@ -38,9 +38,9 @@ const JOIN_GRACE: Duration = Duration::from_secs(5);
 
 /// The state of a member that uses the classic protocol.
 pub(super) struct ClassicMember {
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemberState>,
     config: GroupConfig,
-    link: CoordinatorLink,
+    link: CoordinatorConnection,
     /// The member id; empty until the broker has assigned one.
     member_id: String,
     /// The generation of the group; -1 while the member is in none.
@@ -70,15 +70,15 @@ struct JoinedGeneration {
     assignor: Option<Assignor>,
     protocol: String,
     /// The members of the group; empty unless this member computes the assignment for all.
-    members: Vec<Member>,
+    members: Vec<SubscribedMember>,
     leads: bool,
     skips: bool,
 }
 
 impl ClassicMember {
-    pub(super) fn new(shared: Arc<Shared>, config: GroupConfig) -> ClassicMember {
+    pub(super) fn new(shared: Arc<SharedMemberState>, config: GroupConfig) -> ClassicMember {
         ClassicMember {
-            link: CoordinatorLink::new(Arc::clone(&shared)),
+            link: CoordinatorConnection::new(Arc::clone(&shared)),
             shared,
             config,
             member_id: String::new(),
@@ -201,7 +201,7 @@ impl ClassicMember {
         };
         let answered = self.link.call(&request, Duration::ZERO).await?;
         let code = answered.and_then(|frame| Ok(frame.read::<HeartbeatResponse>()?.error_code));
-        match self.handle_error(RequestKind::Heartbeat, code)? {
+        match self.handle_error(GroupRequestKind::Heartbeat, code)? {
             ErrorAction::Proceed => self.link.reset_pauses(),
             // A retry must come no later than a normal heartbeat, or the session could end.
             _ => self.next_heartbeat = Instant::now() + self.link.next_pause().min(self.config.heartbeat_interval),
@@ -214,7 +214,7 @@ impl ClassicMember {
     /// step, such as a retry; fails with the reason if the membership ends.
     fn handle_error(
         &mut self,
-        asked: RequestKind,
+        asked: GroupRequestKind,
         code: Result<ErrorCode, RequestError>,
     ) -> Result<ErrorAction, MembershipEnd> {
         let code = match code {
@@ -242,7 +242,7 @@ impl ClassicMember {
     }
 
     /// Hands a change of the member's partitions to the caller and waits until the caller has completed it.
-    async fn hand_over(&mut self, change: Change) -> Result<(), MembershipEnd> {
+    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), MembershipEnd> {
         self.shared.update(|state| state.announce(change));
         let settled = settled(Arc::clone(&self.shared));
         self.with_heartbeats(settled, true).await
@@ -250,7 +250,7 @@ impl ClassicMember {
 
     async fn revoke_all(&mut self) -> Result<(), MembershipEnd> {
         let owned: Vec<TopicPartition> = self.shared.with_state(|state| state.owned()).into_iter().collect();
-        if owned.is_empty() { Ok(()) } else { self.hand_over(Change::Revoke(owned)).await }
+        if owned.is_empty() { Ok(()) } else { self.hand_over(AssignmentChange::Revoke(owned)).await }
     }
 
     /// Joins the group, and repeats the JoinGroup request until the member is in a generation.
@@ -292,10 +292,10 @@ impl ClassicMember {
     ) -> Result<Option<JoinedGeneration>, MembershipEnd> {
         let frame = match answered {
             Ok(frame) => frame,
-            Err(error) => return self.handle_error(RequestKind::Join, Err(error)).map(|_| None),
+            Err(error) => return self.handle_error(GroupRequestKind::Join, Err(error)).map(|_| None),
         };
         let response = frame.read::<JoinGroupResponse<'_>>().map_err(MembershipEnd::fatal)?;
-        match self.handle_error(RequestKind::Join, Ok(response.error_code))? {
+        match self.handle_error(GroupRequestKind::Join, Ok(response.error_code))? {
             ErrorAction::Proceed => {}
             // A new member first gets its id, and then joins with it (KIP-394).
             ErrorAction::RetryWithId => {
@@ -311,7 +311,7 @@ impl ClassicMember {
         self.next_heartbeat = Instant::now() + self.config.heartbeat_interval;
         let leads = response.leader == response.member_id;
         let protocol = response.protocol_name.unwrap_or_default().to_owned();
-        let members = response.members.iter().map(|member| Member {
+        let members = response.members.iter().map(|member| SubscribedMember {
             id: member.member_id.to_owned(),
             instance_id: member.group_instance_id.map(str::to_owned),
             // A member whose subscription cannot be decoded gets no partitions.
@@ -377,7 +377,7 @@ impl ClassicMember {
                 Err(error) => (Err(error), Ok(Vec::new())),
             };
             self.reason = "the group rebalances";
-            if self.handle_error(RequestKind::Sync, code)? == ErrorAction::Proceed {
+            if self.handle_error(GroupRequestKind::Sync, code)? == ErrorAction::Proceed {
                 self.link.reset_pauses();
                 return assigned.map_err(|bad| {
                     let (subject, code) = (self.shared.coordinator.subject(), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
@@ -414,14 +414,14 @@ impl ClassicMember {
         (self.had, self.had_in) = (assigned.clone(), self.generation);
         let AssignmentDiff { revoked, added } = diff(&owned, &assigned.into_iter().collect());
         if !revoked.is_empty() {
-            self.hand_over(Change::Revoke(revoked)).await?;
+            self.hand_over(AssignmentChange::Revoke(revoked)).await?;
             self.reason = "partitions were given up";
             self.must_rejoin = true;
         }
         let committed = with_committed(Arc::clone(&self.shared), added);
         let added = self.with_heartbeats(committed, true).await?.map_err(MembershipEnd::fatal)?;
         if !added.is_empty() || owned.is_empty() {
-            self.hand_over(Change::Assign(added)).await?;
+            self.hand_over(AssignmentChange::Assign(added)).await?;
         }
         Ok(())
     }

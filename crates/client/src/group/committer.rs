@@ -8,13 +8,13 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::member_state::{CommitBatch, UncommittedOffset};
-use super::shared_state::Shared;
-use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use super::shared_state::SharedMemberState;
+use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{self, CommittedOffset};
 use crate::{ErrorCode, GroupError, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// Commits the queued offsets of a group member until its membership has ended and nothing is left.
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<SharedMemberState>) {
     loop {
         let next = shared.until(|state| match state.take_commits() {
             Some(commits) => Some(Some(commits)),
@@ -32,7 +32,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 /// Has the caller queue its positions for an automatic commit once per `interval`, until the consumer is closed.
-pub(super) async fn remind(shared: Arc<Shared>, interval: Duration) {
+pub(super) async fn remind(shared: Arc<SharedMemberState>, interval: Duration) {
     loop {
         tokio::select! {
             () = sleep(interval) => shared.update(|state| state.auto_commit_due = true),
@@ -43,7 +43,10 @@ pub(super) async fn remind(shared: Arc<Shared>, interval: Duration) {
 
 /// Commits offsets and retries while errors are temporary. Each attempt uses the present generation. Removes from `left` the
 /// offsets that were stored, and those of partitions that the member no longer owns.
-async fn commit(shared: &Shared, left: &mut BTreeMap<TopicPartition, UncommittedOffset>) -> Result<(), GroupError> {
+async fn commit(
+    shared: &SharedMemberState,
+    left: &mut BTreeMap<TopicPartition, UncommittedOffset>,
+) -> Result<(), GroupError> {
     let coordinator = &shared.coordinator;
     let deadline = Instant::now() + coordinator.client().config().request_timeout;
     let mut not_owned = None;
@@ -108,7 +111,7 @@ fn passes(error: &RequestError) -> bool {
         None => error.is_retriable(),
         Some(ErrorCode::NONE) => false,
         Some(code) => {
-            matches!(action_for(RequestKind::Commit, code), ErrorAction::Retry | ErrorAction::FindCoordinator)
+            matches!(action_for(GroupRequestKind::Commit, code), ErrorAction::Retry | ErrorAction::FindCoordinator)
         }
     }
 }

@@ -19,11 +19,11 @@ use wire::messages::consumer_group_heartbeat::{
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::config::{GroupConfig, Subscription};
 use super::member_common::{
-    CoordinatorLink, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
-use super::member_state::{Change, MemberState};
-use super::shared_state::Shared;
-use crate::coordinator::error_action::{ErrorAction, RequestKind, action_for};
+use super::member_state::{AssignmentChange, MemberState};
+use super::shared_state::SharedMemberState;
+use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{CommittedOffset, Membership};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
@@ -38,13 +38,13 @@ const WILL_BE_BACK: i32 = -2;
 type PartitionsById = BTreeMap<TopicId, Vec<i32>>;
 
 /// The partitions that a member gets, each with its committed offset if there is one.
-type Assigned = Vec<(TopicPartition, Option<CommittedOffset>)>;
+type AssignedPartitions = Vec<(TopicPartition, Option<CommittedOffset>)>;
 
 /// The state of a member that uses the consumer protocol.
 pub(super) struct ConsumerMember {
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemberState>,
     config: GroupConfig,
-    link: CoordinatorLink,
+    link: CoordinatorConnection,
     /// The member id, which the client chooses. It stays the same for the life of the consumer. Old brokers replace it.
     member_id: String,
     epoch: i32,
@@ -77,11 +77,11 @@ struct HeartbeatResult {
 }
 
 impl ConsumerMember {
-    pub(super) fn new(shared: Arc<Shared>, config: GroupConfig) -> ConsumerMember {
+    pub(super) fn new(shared: Arc<SharedMemberState>, config: GroupConfig) -> ConsumerMember {
         let client = shared.coordinator.client();
         let member_id = random_id(client.rng().next_u64(), client.rng().next_u64());
         ConsumerMember {
-            link: CoordinatorLink::new(Arc::clone(&shared)),
+            link: CoordinatorConnection::new(Arc::clone(&shared)),
             shared,
             interval: config.heartbeat_interval,
             config,
@@ -162,7 +162,7 @@ impl ConsumerMember {
     async fn unsubscribe(&mut self) -> Result<(), MembershipEnd> {
         let owned: Vec<TopicPartition> = self.shared.with_state(|state| state.owned()).into_iter().collect();
         if !owned.is_empty() {
-            self.hand_over(Change::Revoke(owned)).await?;
+            self.hand_over(AssignmentChange::Revoke(owned)).await?;
         }
         self.leave().await;
         self.lost(false).await
@@ -179,7 +179,7 @@ impl ConsumerMember {
         }
     }
 
-    async fn hand_over(&mut self, change: Change) -> Result<(), MembershipEnd> {
+    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), MembershipEnd> {
         self.shared.update(|state| state.announce(change));
         let settled = settled(Arc::clone(&self.shared));
         self.with_heartbeats(settled).await
@@ -191,8 +191,8 @@ impl ConsumerMember {
 
     /// Hands the new partitions `added` to the caller and waits until the caller has taken them. Returns `false` if the broker
     /// has replaced the target assignment before.
-    async fn assign(&mut self, added: Assigned, target: &PartitionsById) -> Result<bool, MembershipEnd> {
-        self.shared.update(|state| state.announce(Change::Assign(added)));
+    async fn assign(&mut self, added: AssignedPartitions, target: &PartitionsById) -> Result<bool, MembershipEnd> {
+        self.shared.update(|state| state.announce(AssignmentChange::Assign(added)));
         let mut settled = pin!(settled(Arc::clone(&self.shared)));
         while until_heartbeat(&self.shared, self.next_heartbeat, settled.as_mut()).await?.is_none() {
             self.send_heartbeat().await?;
@@ -217,7 +217,7 @@ impl ConsumerMember {
         let AssignmentDiff { revoked, added } = diff(&owned, &self.named(&known));
         // Revocations come first: the broker gives a partition to another member only after this one has reported it.
         if !revoked.is_empty() {
-            self.hand_over(Change::Revoke(revoked)).await?;
+            self.hand_over(AssignmentChange::Revoke(revoked)).await?;
         }
         // No partition is taken from a target that the broker has replaced, because another member may have it.
         (self.owned, self.must_send_owned) = (kept.clone(), true);
@@ -295,7 +295,7 @@ impl ConsumerMember {
             }
             Err(error) => return Err(MembershipEnd::fatal(error)),
         };
-        match action_for(RequestKind::ConsumerHeartbeat, answered.code) {
+        match action_for(GroupRequestKind::ConsumerHeartbeat, answered.code) {
             ErrorAction::Proceed => {}
             ErrorAction::RejoinEmpty => return Err(MembershipEnd::Lost { forgotten: false }),
             reaction @ (ErrorAction::Retry | ErrorAction::FindCoordinator) => {

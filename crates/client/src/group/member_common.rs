@@ -9,8 +9,8 @@ use net::outgoing::{Connection, ResponseFrame};
 use tokio::time::{Instant, sleep_until};
 use wire::{Message, Request};
 
-use super::poll_interval::PollWatch;
-use super::shared_state::Shared;
+use super::poll_interval::PollIntervalWatch;
+use super::shared_state::SharedMemberState;
 use crate::coordinator::offsets::{self, CommittedOffset};
 use crate::{ErrorCode, RequestError, TopicPartition};
 
@@ -38,16 +38,16 @@ impl MembershipEnd {
 
 /// The connection of one group member to the coordinator. No other member shares it: Kafka responds in order, and a JoinGroup
 /// gets its response only when all members have joined, perhaps another one of the same client.
-pub(super) struct CoordinatorLink {
-    shared: Arc<Shared>,
+pub(super) struct CoordinatorConnection {
+    shared: Arc<SharedMemberState>,
     connection: Option<Arc<Connection>>,
     tries: u32,
-    watch: PollWatch,
+    watch: PollIntervalWatch,
 }
 
-impl CoordinatorLink {
-    pub(super) fn new(shared: Arc<Shared>) -> CoordinatorLink {
-        CoordinatorLink { shared, connection: None, tries: 0, watch: PollWatch::new(Instant::now()) }
+impl CoordinatorConnection {
+    pub(super) fn new(shared: Arc<SharedMemberState>) -> CoordinatorConnection {
+        CoordinatorConnection { shared, connection: None, tries: 0, watch: PollIntervalWatch::new(Instant::now()) }
     }
 
     /// Sends a request to the coordinator and waits for the response, for `extra_time` longer than usual. If the consumer is
@@ -135,7 +135,7 @@ impl CoordinatorLink {
 /// Waits for `doing` until the member's next heartbeat is due. Returns `None` if that comes first; `doing` then goes on with the
 /// next call. Fails if the consumer is closed.
 pub(super) async fn until_heartbeat<T>(
-    shared: &Shared,
+    shared: &SharedMemberState,
     next_heartbeat: Instant,
     doing: Pin<&mut impl Future<Output = T>>,
 ) -> Result<Option<T>, MembershipEnd> {
@@ -147,7 +147,7 @@ pub(super) async fn until_heartbeat<T>(
 }
 
 /// Waits until the member has subscribed to topics. Fails if the consumer is closed.
-pub(super) async fn subscribed(shared: &Shared) -> Result<(), MembershipEnd> {
+pub(super) async fn subscribed(shared: &SharedMemberState) -> Result<(), MembershipEnd> {
     let what = shared.until(|state| match (state.closing, state.is_subscribed()) {
         (true, _) => Some(Err(MembershipEnd::Closing)),
         (false, true) => Some(Ok(())),
@@ -157,13 +157,13 @@ pub(super) async fn subscribed(shared: &Shared) -> Result<(), MembershipEnd> {
 }
 
 /// Waits until the caller has completed the last change of the member's partitions.
-pub(super) async fn settled(shared: Arc<Shared>) {
+pub(super) async fn settled(shared: Arc<SharedMemberState>) {
     shared.until(|state| state.settle().then_some(())).await;
 }
 
 /// Takes all partitions from the member, and waits until the caller has got the event `Lost`, so that no partition can come back
 /// before. With `always`, the event comes even if the member has no partitions.
-pub(super) async fn lose(shared: &Arc<Shared>, always: bool) -> Result<(), MembershipEnd> {
+pub(super) async fn lose(shared: &Arc<SharedMemberState>, always: bool) -> Result<(), MembershipEnd> {
     let is_told = shared.update(|state| {
         (state.membership, state.is_joining) = (None, false);
         state.lose_all(always)
@@ -178,7 +178,7 @@ pub(super) async fn lose(shared: &Arc<Shared>, always: bool) -> Result<(), Membe
 }
 
 /// Ends the membership with an error, which the caller gets after the event for its lost partitions.
-pub(super) fn fail(shared: &Shared, error: Arc<RequestError>) {
+pub(super) fn fail(shared: &SharedMemberState, error: Arc<RequestError>) {
     // The caller reports the error.
     tracing::debug!(group = shared.coordinator.name(), %error, "the member cannot stay in the group");
     shared.update(|state| {
@@ -197,7 +197,7 @@ pub(super) fn is_fenced(error: &RequestError) -> bool {
 /// Returns the partitions, each with the group's committed offset if there is one. Retries as long as the coordinator does not
 /// respond.
 pub(super) async fn with_committed(
-    shared: Arc<Shared>,
+    shared: Arc<SharedMemberState>,
     partitions: Vec<TopicPartition>,
 ) -> Result<Vec<(TopicPartition, Option<CommittedOffset>)>, RequestError> {
     if partitions.is_empty() {

@@ -19,7 +19,7 @@ pub(super) struct MemberState {
     subscription: Option<Subscription>,
     /// The number of changes of the subscription so far, by which background tasks notice a new one.
     pub(super) version: u64,
-    pending_change: Option<PendingChange>,
+    pending_change: Option<PendingAssignmentChange>,
     /// The partitions that the caller reads or may still commit, each with the value of `revocations` at its assignment.
     owned: BTreeMap<TopicPartition, u64>,
     /// The number of times that partitions were taken from the member. If an offset was queued before the last time, another
@@ -47,7 +47,7 @@ pub(super) struct MemberState {
 
 /// A change of the partitions that a group member has.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Change {
+pub(super) enum AssignmentChange {
     /// The member gets these partitions, each with its committed offset.
     Assign(Vec<(TopicPartition, Option<CommittedOffset>)>),
     /// The member must give up these partitions after their offsets are committed.
@@ -57,14 +57,14 @@ pub(super) enum Change {
 }
 
 /// A change of the member's partitions that the caller has not completed.
-struct PendingChange {
-    change: Change,
-    stage: ChangeStage,
+struct PendingAssignmentChange {
+    change: AssignmentChange,
+    stage: AssignmentChangeStage,
 }
 
 /// The progress of the caller with a change of the member's partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ChangeStage {
+enum AssignmentChangeStage {
     New,
     Announced,
     /// The caller no longer reads the partitions. Their offsets are committed when `commits` commits have ended, counted from the
@@ -113,7 +113,7 @@ pub(super) struct UncommittedOffset {
 
 /// The next step of the caller with a change of the member's partitions.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum CallerStep {
+pub(super) enum RebalanceStep {
     /// Start to read these partitions, each at its committed offset, and return the event `Assigned`.
     Add(Vec<(TopicPartition, Option<CommittedOffset>)>),
     /// Return no more records of these partitions, and return the event `Revoked`.
@@ -153,15 +153,17 @@ impl MemberState {
     /// Announces a change of the member's partitions to the caller, and drops an earlier change that the caller has not started.
     /// No partition is forgotten: new ones are not owned before the caller takes them, and revoked ones are part of the lost
     /// ones.
-    pub(super) fn announce(&mut self, change: Change) {
-        self.pending_change = Some(PendingChange { change, stage: ChangeStage::New });
+    pub(super) fn announce(&mut self, change: AssignmentChange) {
+        self.pending_change = Some(PendingAssignmentChange { change, stage: AssignmentChangeStage::New });
     }
 
     /// Returns whether the last change of the member's partitions is complete: the caller has handled it, and the offsets of
     /// revoked partitions are committed.
     pub(super) fn settle(&mut self) -> bool {
-        if let Some(PendingChange { change: Change::Revoke(partitions), stage: ChangeStage::GivenUp { commits } }) =
-            &self.pending_change
+        if let Some(PendingAssignmentChange {
+            change: AssignmentChange::Revoke(partitions),
+            stage: AssignmentChangeStage::GivenUp { commits },
+        }) = &self.pending_change
             && self.done >= *commits
         {
             let partitions = partitions.clone();
@@ -174,32 +176,34 @@ impl MemberState {
     /// Returns whether the caller must handle something before the next record: a change of its partitions, an automatic commit,
     /// or the end of the membership.
     pub(super) fn has_news(&self) -> bool {
-        let is_offered =
-            self.pending_change.as_ref().is_some_and(|offer| !matches!(offer.stage, ChangeStage::GivenUp { .. }));
+        let is_offered = self
+            .pending_change
+            .as_ref()
+            .is_some_and(|offer| !matches!(offer.stage, AssignmentChangeStage::GivenUp { .. }));
         is_offered || self.auto_commit_due || self.failed.is_some() || self.ended
     }
 
     /// Returns the next step of the caller with the present change of the member's partitions; `None` if there is none to take.
-    pub(super) fn next_step(&mut self) -> Option<CallerStep> {
+    pub(super) fn next_step(&mut self) -> Option<RebalanceStep> {
         let offer = self.pending_change.as_mut()?;
         match &offer.change {
-            Change::Revoke(partitions) => match offer.stage {
-                ChangeStage::New => {
-                    offer.stage = ChangeStage::Announced;
-                    Some(CallerStep::Announce(partitions.clone()))
+            AssignmentChange::Revoke(partitions) => match offer.stage {
+                AssignmentChangeStage::New => {
+                    offer.stage = AssignmentChangeStage::Announced;
+                    Some(RebalanceStep::Announce(partitions.clone()))
                 }
-                ChangeStage::Announced => Some(CallerStep::GiveUp(partitions.clone())),
-                ChangeStage::GivenUp { .. } => None,
+                AssignmentChangeStage::Announced => Some(RebalanceStep::GiveUp(partitions.clone())),
+                AssignmentChangeStage::GivenUp { .. } => None,
             },
-            Change::Assign(_) | Change::Lose(_) => match self.pending_change.take()?.change {
-                Change::Assign(partitions) => {
+            AssignmentChange::Assign(_) | AssignmentChange::Lose(_) => match self.pending_change.take()?.change {
+                AssignmentChange::Assign(partitions) => {
                     let since = self.revocations;
                     self.owned.extend(partitions.iter().map(|(partition, _)| (partition.clone(), since)));
-                    Some(CallerStep::Add(partitions))
+                    Some(RebalanceStep::Add(partitions))
                 }
-                Change::Lose(partitions) | Change::Revoke(partitions) => {
+                AssignmentChange::Lose(partitions) | AssignmentChange::Revoke(partitions) => {
                     self.disown(&partitions);
-                    Some(CallerStep::Drop(partitions))
+                    Some(RebalanceStep::Drop(partitions))
                 }
             },
         }
@@ -209,28 +213,32 @@ impl MemberState {
     pub(super) fn give_up(&mut self) {
         // The commit under way and the queued one may both have offsets of these partitions.
         let commits = self.taken + u64::from(!self.pending.is_empty());
-        if let Some(offer) = self.pending_change.as_mut().filter(|offer| offer.stage == ChangeStage::Announced) {
-            offer.stage = ChangeStage::GivenUp { commits };
+        if let Some(offer) =
+            self.pending_change.as_mut().filter(|offer| offer.stage == AssignmentChangeStage::Announced)
+        {
+            offer.stage = AssignmentChangeStage::GivenUp { commits };
         }
     }
 
     /// Withdraws the announced new partitions if the caller has not taken them yet. Returns `false` if it has.
     pub(super) fn withdraw(&mut self) -> bool {
-        self.pending_change.take_if(|offer| matches!(offer.change, Change::Assign(_))).is_some()
+        self.pending_change.take_if(|offer| matches!(offer.change, AssignmentChange::Assign(_))).is_some()
     }
 
     /// Announces to the caller that all its partitions are lost, except those that it has given up already. Returns `false`
     /// without an announcement if the caller has none; with `always`, it gets an empty announcement.
     pub(super) fn lose_all(&mut self, always: bool) -> bool {
-        let is_given_up = |offer: &mut PendingChange| matches!(offer.stage, ChangeStage::GivenUp { .. });
-        if let Some(PendingChange { change: Change::Revoke(partitions), .. }) = self.pending_change.take_if(is_given_up)
+        let is_given_up =
+            |offer: &mut PendingAssignmentChange| matches!(offer.stage, AssignmentChangeStage::GivenUp { .. });
+        if let Some(PendingAssignmentChange { change: AssignmentChange::Revoke(partitions), .. }) =
+            self.pending_change.take_if(is_given_up)
         {
             self.disown(&partitions);
         }
         let owned: Vec<TopicPartition> = self.owned.keys().cloned().collect();
         let is_told = always || !owned.is_empty() || self.pending_change.is_some();
         if is_told {
-            self.announce(Change::Lose(owned));
+            self.announce(AssignmentChange::Lose(owned));
         }
         is_told
     }

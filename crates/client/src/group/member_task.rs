@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::classic_member::ClassicMember;
 use super::config::{GroupConfig, GroupProtocol};
 use super::consumer_member::ConsumerMember;
-use super::shared_state::Shared;
+use super::shared_state::SharedMemberState;
 
 /// Keeps the consumer in its group until it is closed or the broker refuses it for good.
-pub(super) async fn run(shared: Arc<Shared>, config: GroupConfig) {
+pub(super) async fn run(shared: Arc<SharedMemberState>, config: GroupConfig) {
     match config.protocol {
         GroupProtocol::Classic => ClassicMember::new(Arc::clone(&shared), config).run().await,
         GroupProtocol::Consumer => ConsumerMember::new(Arc::clone(&shared), config).run().await,

@@ -6,14 +6,14 @@ use tokio::time::Instant;
 
 /// A check whether the caller of a group consumer still asks for records. It remembers the number of calls and the time when it
 /// last found a new call, so that a call itself need not read the clock.
-pub(super) struct PollWatch {
+pub(super) struct PollIntervalWatch {
     seen: u64,
     since: Instant,
 }
 
-impl PollWatch {
-    pub(super) fn new(now: Instant) -> PollWatch {
-        PollWatch { seen: 0, since: now }
+impl PollIntervalWatch {
+    pub(super) fn new(now: Instant) -> PollIntervalWatch {
+        PollIntervalWatch { seen: 0, since: now }
     }
 
     /// Returns whether the caller has neither asked for records nor waited for them for the time `longest`. `polls` is the number
@@ -34,7 +34,7 @@ mod tests {
     fn a_caller_is_overdue_if_it_neither_waits_nor_calls() {
         let begun = Instant::now();
         let at = |secs| begun + Duration::from_secs(secs);
-        let mut watch = PollWatch::new(begun);
+        let mut watch = PollIntervalWatch::new(begun);
         let longest = Duration::from_secs(10);
         let looks = [(9, 0, false, false), (10, 0, false, true), (11, 1, false, false), (20, 1, false, false)];
         let more = [(21, 1, false, true), (22, 1, true, false), (60, 1, true, false), (69, 2, false, false)];

@@ -8,12 +8,12 @@ use tokio::sync::watch;
 use super::config::GroupConfig;
 use super::member_state::MemberState;
 use crate::Client;
-use crate::coordinator::Coordinator;
+use crate::coordinator::CoordinatorClient;
 use crate::mutex::lock;
 
 /// The [`MemberState`] of a group member, and the means to wait for its changes.
-pub(super) struct Shared {
-    pub(super) coordinator: Coordinator,
+pub(super) struct SharedMemberState {
+    pub(super) coordinator: CoordinatorClient,
     state: Mutex<MemberState>,
     /// The number of changes of the member's state so far. Each change wakes all tasks that wait for a condition of the state.
     changes: watch::Sender<u64>,
@@ -25,10 +25,10 @@ pub(super) struct Shared {
     pub(super) is_polling: AtomicBool,
 }
 
-impl Shared {
-    pub(super) fn new(client: Client, config: &GroupConfig) -> Shared {
-        Shared {
-            coordinator: Coordinator::of_group(client, config.group_id.clone()),
+impl SharedMemberState {
+    pub(super) fn new(client: Client, config: &GroupConfig) -> SharedMemberState {
+        SharedMemberState {
+            coordinator: CoordinatorClient::of_group(client, config.group_id.clone()),
             state: Mutex::default(),
             changes: watch::Sender::new(0),
             has_news: AtomicBool::new(false),
@@ -78,10 +78,10 @@ impl Shared {
 }
 
 /// Marks the caller as waiting for records, from the creation of this guard until its drop.
-pub(super) struct PollGuard(Arc<Shared>);
+pub(super) struct PollGuard(Arc<SharedMemberState>);
 
 impl PollGuard {
-    pub(super) fn begin(shared: Arc<Shared>) -> PollGuard {
+    pub(super) fn begin(shared: Arc<SharedMemberState>) -> PollGuard {
         shared.is_polling.store(true, Ordering::Relaxed);
         PollGuard(shared)
     }

@@ -9,15 +9,15 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::ErrorCode;
 
-use super::batch::{Batch, ProducerIdentity, ReadyBatch};
-use super::delivery::{self, Delivery, Outcome, Stored};
+use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
+use super::delivery::{self, BatchOutcome, Delivery, StoredBatch};
 use super::partition_choice::{PartitionChoice, PartitionLoad};
 use super::partition_queue::{PartitionQueue, QueueSettings};
 use super::{ProducerConfig, ProducerRecord, SendError};
 use crate::{Partitioner, Topic};
 
 /// All batches of a producer that have no result yet, by topic and partition.
-pub(super) struct Queues {
+pub(super) struct RecordAccumulator {
     topics: HashMap<Arc<str>, TopicQueue>,
     settings: QueueSettings,
     partitioner: Partitioner,
@@ -61,9 +61,9 @@ pub(super) struct AppendedRecord {
     pub(super) wake: bool,
 }
 
-impl Queues {
-    pub(super) fn new(config: &ProducerConfig) -> Queues {
-        Queues {
+impl RecordAccumulator {
+    pub(super) fn new(config: &ProducerConfig) -> RecordAccumulator {
+        RecordAccumulator {
             topics: HashMap::new(),
             settings: QueueSettings::of(config),
             partitioner: config.partitioner.clone(),
@@ -122,7 +122,7 @@ impl Queues {
 
     /// Closes all batches for further records, so that they are sent without lingering. Returns the outcomes of those that have
     /// no result yet.
-    pub(super) fn seal_all(&mut self) -> Vec<watch::Receiver<Outcome>> {
+    pub(super) fn seal_all(&mut self) -> Vec<watch::Receiver<BatchOutcome>> {
         self.partitions_mut().for_each(|(_, _, partition)| partition.seal());
         self.partitions().flat_map(|partition| partition.unfinished().map(watch::Sender::subscribe)).collect()
     }
@@ -137,7 +137,7 @@ impl Queues {
     /// that are not in flight.
     pub(super) fn abandon(&mut self, now: Instant) -> usize {
         for outcome in self.partitions().flat_map(PartitionQueue::unfinished) {
-            delivery::complete(outcome, Outcome::Done(Err(SendError::Closed)));
+            delivery::complete(outcome, BatchOutcome::Done(Err(SendError::Closed)));
         }
         let taken = self.partitions_mut().flat_map(|(_, _, partition)| partition.take_opened_before(now));
         taken.map(|batch| batch.reserved).sum()
@@ -179,7 +179,7 @@ impl Queues {
     }
 
     /// Takes the batches that are not in flight and whose delivery timeout has passed.
-    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<Batch> {
+    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<ProducerBatch> {
         let timeout = self.settings.delivery_timeout;
         let Some(opened) = now.checked_sub(timeout) else { return Vec::new() };
         self.partitions_mut().flat_map(|(_, _, partition)| partition.take_opened_before(opened)).collect()
@@ -194,13 +194,13 @@ impl Queues {
     }
 
     /// Completes a batch with its result, because it was stored or will not be sent again.
-    pub(super) fn finish(&mut self, ready: ReadyBatch, result: Result<Stored, SendError>) {
+    pub(super) fn finish(&mut self, ready: ReadyBatch, result: Result<StoredBatch, SendError>) {
         self.partition_mut(&ready).finish(&ready.batch, result.is_ok());
         self.complete(&ready.batch, result);
     }
 
     /// Completes a batch that is no longer in a queue, and notes the first failure.
-    pub(super) fn complete(&mut self, batch: &Batch, result: Result<Stored, SendError>) {
+    pub(super) fn complete(&mut self, batch: &ProducerBatch, result: Result<StoredBatch, SendError>) {
         if let (Err(error), None) = (&result, &self.first_failure) {
             self.first_failure = Some(error.clone());
         }
@@ -243,7 +243,7 @@ impl Queues {
     }
 
     /// Takes all batches of partitions that have no usable producer id, and so cannot give them sequence numbers.
-    pub(super) fn take_unnumbered(&mut self, now: Instant) -> Vec<Batch> {
+    pub(super) fn take_unnumbered(&mut self, now: Instant) -> Vec<ProducerBatch> {
         let identity = self.identity;
         let unnumbered = self.partitions_mut().filter(|(_, _, partition)| partition.lacks_identity(identity));
         unnumbered.flat_map(|(_, _, partition)| partition.take_opened_before(now)).collect()

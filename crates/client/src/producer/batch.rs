@@ -9,7 +9,7 @@ use record::{
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::delivery::{self, Delivery, Outcome, Part, Stored};
+use super::delivery::{self, BatchOutcome, Delivery, SplitBatchPart, StoredBatch};
 use super::{ProducerRecord, SendError};
 use crate::{RequestError, TopicPartition};
 
@@ -46,7 +46,7 @@ pub(super) struct BatchSequence {
 }
 
 /// A batch of records for one partition, which a producer collects and sends.
-pub(super) struct Batch {
+pub(super) struct ProducerBatch {
     /// The time at which the batch got its first record. The delivery timeout starts here.
     pub(super) opened: Instant,
     /// The number of bytes that the batch occupies in the producer's buffer.
@@ -54,7 +54,7 @@ pub(super) struct Batch {
     /// The number of records that the partition got before this batch, which gives its place among the partition's batches.
     pub(super) order: u64,
     pub(super) number: Option<BatchSequence>,
-    pub(super) outcome: watch::Sender<Outcome>,
+    pub(super) outcome: watch::Sender<BatchOutcome>,
     /// `true` if the broker may have stored the batch at an earlier attempt to send it.
     pub(super) may_be_stored: bool,
     /// `true` if an earlier attempt may have stored the records in a larger batch. The broker does not recognize them in this
@@ -67,22 +67,22 @@ pub(super) struct Batch {
     compression: Compression,
     /// The size of the batch before compression, in bytes.
     full_len: usize,
-    content: Content,
+    content: BatchContent,
 }
 
-enum Content {
+enum BatchContent {
     Open(Box<BatchBuilder>),
     Built(Vec<u8>),
 }
 
-impl Batch {
-    pub(super) fn new(compression: Compression, now: Instant) -> Batch {
-        Batch {
+impl ProducerBatch {
+    pub(super) fn new(compression: Compression, now: Instant) -> ProducerBatch {
+        ProducerBatch {
             opened: now,
             reserved: 0,
             order: 0,
             number: None,
-            outcome: watch::Sender::new(Outcome::Pending),
+            outcome: watch::Sender::new(BatchOutcome::Pending),
             may_be_stored: false,
             may_be_stored_in_another: false,
             tries: 0,
@@ -90,13 +90,15 @@ impl Batch {
             record_count: 0,
             compression,
             full_len: HEADER_LEN,
-            content: Content::Open(Box::new(BatchBuilder::new(compression))),
+            content: BatchContent::Open(Box::new(BatchBuilder::new(compression))),
         }
     }
 
     /// Adds a record that takes at most `len` bytes to the batch. Returns the future result of its delivery.
     pub(super) fn append(&mut self, record: &ProducerRecord<'_>, timestamp: Timestamp, len: usize) -> Delivery {
-        let Content::Open(builder) = &mut self.content else { unreachable!("a batch that was taken is not added to") };
+        let BatchContent::Open(builder) = &mut self.content else {
+            unreachable!("a batch that was taken is not added to")
+        };
         let index = i64::from(self.record_count);
         builder.append(timestamp, record.key, record.value, record.headers);
         self.full_len = builder.len();
@@ -117,8 +119,8 @@ impl Batch {
     /// Returns the size of the batch in bytes: before compression until the batch is built, then the size of the built batch.
     pub(super) fn len(&self) -> usize {
         match &self.content {
-            Content::Open(builder) => builder.len(),
-            Content::Built(bytes) => bytes.len(),
+            BatchContent::Open(builder) => builder.len(),
+            BatchContent::Built(bytes) => bytes.len(),
         }
     }
 
@@ -127,17 +129,17 @@ impl Batch {
         self.number = Some(number);
         let BatchSequence { identity, base_sequence } = number;
         match &mut self.content {
-            Content::Open(builder) => {
+            BatchContent::Open(builder) => {
                 builder.producer(identity.id, identity.epoch, base_sequence).transactional(identity.is_transactional);
             }
-            Content::Built(bytes) => renumber(bytes, number),
+            BatchContent::Built(bytes) => renumber(bytes, number),
         }
     }
 
     /// Encodes and compresses the batch, unless that was done before.
     pub(super) fn build(&mut self) {
-        self.content = match std::mem::replace(&mut self.content, Content::Built(Vec::new())) {
-            Content::Open(builder) => Content::Built(builder.build()),
+        self.content = match std::mem::replace(&mut self.content, BatchContent::Built(Vec::new())) {
+            BatchContent::Open(builder) => BatchContent::Built(builder.build()),
             built => built,
         };
     }
@@ -145,8 +147,8 @@ impl Batch {
     /// Returns the encoded batch as it is sent.
     pub(super) fn bytes(&self) -> &[u8] {
         match &self.content {
-            Content::Built(bytes) => bytes,
-            Content::Open(_) => unreachable!("a batch is built before it is sent"),
+            BatchContent::Built(bytes) => bytes,
+            BatchContent::Open(_) => unreachable!("a batch is built before it is sent"),
         }
     }
 
@@ -157,13 +159,13 @@ impl Batch {
     }
 
     /// Completes the deliveries of the batch's records with `result`, unless they have a result already.
-    pub(super) fn complete(&self, result: Result<Stored, SendError>) {
-        delivery::complete(&self.outcome, Outcome::Done(result));
+    pub(super) fn complete(&self, result: Result<StoredBatch, SendError>) {
+        delivery::complete(&self.outcome, BatchOutcome::Done(result));
     }
 
     /// Splits the batch into parts of at most `max_bytes` before compression; a larger record gets a part of its own. The parts
     /// keep the order and the sequence numbers of the records, so that a part that is sent again is stored once.
-    pub(super) fn split(mut self, max_bytes: usize) -> Vec<Batch> {
+    pub(super) fn split(mut self, max_bytes: usize) -> Vec<ProducerBatch> {
         // The records exist only in encoded form, so they are read back from the built batch.
         self.build();
         let (max_decompressed_bytes, ratio_free_bytes) = (self.full_len, self.full_len);
@@ -171,8 +173,8 @@ impl Batch {
         let parsed = record::Batch::parse(self.bytes()).expect("the producer has built the batch");
         let mut scratch = Vec::new();
         let records = parsed.records(&limits, &mut scratch).expect("the producer has compressed the batch");
-        let mut parts: Vec<Batch> = Vec::new();
-        let mut outcomes: Vec<Part> = Vec::new();
+        let mut parts: Vec<ProducerBatch> = Vec::new();
+        let mut outcomes: Vec<SplitBatchPart> = Vec::new();
         for (index, record) in (0..).zip(records) {
             let record = record.expect("the producer has written the record");
             let headers: Vec<Header<'_>> = record.headers.collect();
@@ -181,20 +183,20 @@ impl Batch {
             let len = record.len();
             if parts.last().is_none_or(|part| part.full_len + len > max_bytes) {
                 let part = self.part(index);
-                outcomes.push(Part { first: index, outcome: part.outcome.subscribe() });
+                outcomes.push(SplitBatchPart { first: index, outcome: part.outcome.subscribe() });
                 parts.push(part);
             }
             parts.last_mut().expect("there is one with room").append(&record, timestamp, len);
         }
         // The callers' deliveries wait for this batch; they follow the outcome to their parts.
-        delivery::complete(&self.outcome, Outcome::Split(outcomes.into()));
+        delivery::complete(&self.outcome, BatchOutcome::Split(outcomes.into()));
         parts
     }
 
     /// Creates an empty batch that is to get the records of this one from `index` on.
-    fn part(&self, index: i64) -> Batch {
+    fn part(&self, index: i64) -> ProducerBatch {
         // The delivery timeout goes on from the time of the whole batch.
-        let mut part = Batch::new(self.compression, self.opened);
+        let mut part = ProducerBatch::new(self.compression, self.opened);
         part.order = self.order + index.cast_unsigned();
         part.tries = self.tries;
         part.last_error.clone_from(&self.last_error);
@@ -230,7 +232,7 @@ fn renumber(bytes: &mut [u8], BatchSequence { identity, base_sequence }: BatchSe
 pub(super) struct ReadyBatch {
     pub(super) topic: Arc<str>,
     pub(super) partition: PartitionIndex,
-    pub(super) batch: Batch,
+    pub(super) batch: ProducerBatch,
 }
 
 impl ReadyBatch {

@@ -87,7 +87,7 @@ pub struct Delivered {
 
 /// The partition, first offset and time with which a batch was stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stored {
+pub(super) struct StoredBatch {
     pub(super) partition: PartitionIndex,
     pub(super) base_offset: Option<Offset>,
     /// The time at which the broker appended the batch; [`Timestamp::NONE`] if the records keep the times that the producer gave
@@ -97,31 +97,31 @@ pub(super) struct Stored {
 
 /// The state of a batch, as its deliveries see it.
 #[derive(Clone, Debug)]
-pub(super) enum Outcome {
+pub(super) enum BatchOutcome {
     /// The batch has no result yet, because it waits or is being sent.
     Pending,
     /// The batch was stored, or has failed and will not be sent again.
-    Done(Result<Stored, SendError>),
+    Done(Result<StoredBatch, SendError>),
     /// The batch was too large for its topic. Its records are sent in these smaller batches, in this order.
-    Split(Arc<[Part]>),
+    Split(Arc<[SplitBatchPart]>),
 }
 
 /// One of the batches into which a larger batch was split.
 #[derive(Clone, Debug)]
-pub(super) struct Part {
+pub(super) struct SplitBatchPart {
     /// The index of the part's first record in the larger batch.
     pub(super) first: i64,
-    pub(super) outcome: watch::Receiver<Outcome>,
+    pub(super) outcome: watch::Receiver<BatchOutcome>,
 }
 
-impl Outcome {
+impl BatchOutcome {
     pub(super) fn is_pending(&self) -> bool {
-        matches!(self, Outcome::Pending)
+        matches!(self, BatchOutcome::Pending)
     }
 }
 
 /// Sets the outcome of a batch, unless it has one already.
-pub(super) fn complete(sender: &watch::Sender<Outcome>, told: Outcome) {
+pub(super) fn complete(sender: &watch::Sender<BatchOutcome>, told: BatchOutcome) {
     sender.send_if_modified(|outcome| {
         let is_new = outcome.is_pending();
         if is_new {
@@ -136,13 +136,13 @@ pub(super) fn complete(sender: &watch::Sender<Outcome>, told: Outcome) {
 /// Dropping it changes nothing: the record stays in its batch and is delivered once, or not at all if its batch fails.
 #[derive(Debug)]
 pub struct Delivery {
-    batch: watch::Receiver<Outcome>,
+    batch: watch::Receiver<BatchOutcome>,
     index: i64,
     timestamp: Timestamp,
 }
 
 impl Delivery {
-    pub(super) fn new(batch: watch::Receiver<Outcome>, index: i64, timestamp: Timestamp) -> Delivery {
+    pub(super) fn new(batch: watch::Receiver<BatchOutcome>, index: i64, timestamp: Timestamp) -> Delivery {
         Delivery { batch, index, timestamp }
     }
 
@@ -150,12 +150,12 @@ impl Delivery {
         let Delivery { mut batch, mut index, timestamp } = self;
         let stored = loop {
             match outcome_of(&mut batch).await {
-                Outcome::Split(parts) => {
+                BatchOutcome::Split(parts) => {
                     let part = parts.iter().rfind(|part| part.first <= index).expect("the first part begins at 0");
                     (batch, index) = (part.outcome.clone(), index - part.first);
                 }
-                Outcome::Done(result) => break result?,
-                Outcome::Pending => return Err(SendError::Ended),
+                BatchOutcome::Done(result) => break result?,
+                BatchOutcome::Pending => return Err(SendError::Ended),
             }
         };
         Ok(Delivered {
@@ -167,24 +167,24 @@ impl Delivery {
 }
 
 /// Waits until all records of a batch are stored or have failed. Returns the first error.
-pub(super) async fn wait_for_all(batch: watch::Receiver<Outcome>) -> Result<(), SendError> {
+pub(super) async fn wait_for_all(batch: watch::Receiver<BatchOutcome>) -> Result<(), SendError> {
     let mut first_failure = Ok(());
     let mut unfinished = vec![batch];
     while let Some(mut batch) = unfinished.pop() {
         match outcome_of(&mut batch).await {
-            Outcome::Split(parts) => unfinished.extend(parts.iter().rev().map(|part| part.outcome.clone())),
-            Outcome::Done(result) => first_failure = first_failure.and(result.map(|_| ())),
-            Outcome::Pending => return first_failure.and(Err(SendError::Ended)),
+            BatchOutcome::Split(parts) => unfinished.extend(parts.iter().rev().map(|part| part.outcome.clone())),
+            BatchOutcome::Done(result) => first_failure = first_failure.and(result.map(|_| ())),
+            BatchOutcome::Pending => return first_failure.and(Err(SendError::Ended)),
         }
     }
     first_failure
 }
 
-/// Waits for the outcome of a batch. Returns [`Outcome::Pending`] if the runtime ended before.
-async fn outcome_of(batch: &mut watch::Receiver<Outcome>) -> Outcome {
+/// Waits for the outcome of a batch. Returns [`BatchOutcome::Pending`] if the runtime ended before.
+async fn outcome_of(batch: &mut watch::Receiver<BatchOutcome>) -> BatchOutcome {
     match batch.wait_for(|outcome| !outcome.is_pending()).await {
         Ok(outcome) => outcome.clone(),
-        Err(_) => Outcome::Pending,
+        Err(_) => BatchOutcome::Pending,
     }
 }
 

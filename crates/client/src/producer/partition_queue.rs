@@ -15,8 +15,8 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::ErrorCode;
 
-use super::batch::{Batch, BatchSequence, ProducerIdentity, sequence_after};
-use super::delivery::{Delivery, Outcome};
+use super::batch::{BatchSequence, ProducerBatch, ProducerIdentity, sequence_after};
+use super::delivery::{BatchOutcome, Delivery};
 use super::{Acks, ProducerConfig, ProducerRecord, SendError};
 use record::Timestamp;
 
@@ -58,10 +58,10 @@ impl QueueSettings {
 /// The batches of one partition that the producer has not delivered yet.
 #[derive(Default)]
 pub(super) struct PartitionQueue {
-    waiting: VecDeque<Waiting>,
-    in_flight: Vec<(u64, watch::Sender<Outcome>)>,
+    waiting: VecDeque<QueuedBatch>,
+    in_flight: Vec<(u64, watch::Sender<BatchOutcome>)>,
     /// The batches that failed and are sent again, in order, each with the earliest time for it.
-    retries: VecDeque<(Instant, Batch)>,
+    retries: VecDeque<(Instant, ProducerBatch)>,
     identity: Option<ProducerIdentity>,
     next_sequence: i32,
     next_order: u64,
@@ -81,15 +81,15 @@ pub(super) struct PartitionQueue {
     pub(super) has_leader: bool,
 }
 
-struct Waiting {
-    batch: Batch,
+struct QueuedBatch {
+    batch: ProducerBatch,
     sealed: bool,
 }
 
 impl PartitionQueue {
     /// Returns whether the last batch of the partition takes `len` more bytes.
     pub(super) fn has_room(&self, len: usize, settings: &QueueSettings) -> bool {
-        let fits = |waiting: &Waiting| !waiting.sealed && waiting.batch.len() + len <= settings.batch_bytes;
+        let fits = |waiting: &QueuedBatch| !waiting.sealed && waiting.batch.len() + len <= settings.batch_bytes;
         self.waiting.back().is_some_and(fits)
     }
 
@@ -104,7 +104,7 @@ impl PartitionQueue {
         let is_new = !self.has_room(len, settings);
         if is_new {
             self.seal();
-            self.waiting.push_back(Waiting { batch: Batch::new(settings.compression, now), sealed: false });
+            self.waiting.push_back(QueuedBatch { batch: ProducerBatch::new(settings.compression, now), sealed: false });
         }
         let waiting = self.waiting.back_mut().expect("there is room in it");
         let delivery = waiting.batch.append(record, timestamp, len);
@@ -136,7 +136,7 @@ impl PartitionQueue {
     }
 
     /// Returns the outcomes of all batches of the partition that have no result yet, to wait for them or to set them.
-    pub(super) fn unfinished(&self) -> impl Iterator<Item = &watch::Sender<Outcome>> {
+    pub(super) fn unfinished(&self) -> impl Iterator<Item = &watch::Sender<BatchOutcome>> {
         let in_flight = self.in_flight.iter().map(|(_, outcome)| outcome);
         let retries = self.retries.iter().map(|(_, batch)| &batch.outcome);
         in_flight.chain(retries).chain(self.waiting.iter().map(|waiting| &waiting.batch.outcome))
@@ -185,7 +185,7 @@ impl PartitionQueue {
         now: Instant,
         settings: &QueueSettings,
         fresh: Option<ProducerIdentity>,
-    ) -> Option<Batch> {
+    ) -> Option<ProducerBatch> {
         if self.due(settings)? > now || settings.idempotent && !self.renew_identity(fresh) {
             return None;
         }
@@ -213,7 +213,7 @@ impl PartitionQueue {
 
     /// Removes a batch from those in flight: the broker has stored the batch if `stored` is `true`; otherwise the batch has
     /// failed and is not sent again.
-    pub(super) fn finish(&mut self, batch: &Batch, stored: bool) {
+    pub(super) fn finish(&mut self, batch: &ProducerBatch, stored: bool) {
         self.leave_flight(batch);
         self.established |= stored && batch.number.is_some_and(|number| Some(number.identity) == self.identity);
         let Some(number) = batch.number.filter(|number| !stored && Some(number.identity) == self.identity) else {
@@ -229,22 +229,22 @@ impl PartitionQueue {
     }
 
     /// Splits a batch in flight into batches of at most `max_bytes`, which are sent again.
-    pub(super) fn split(&mut self, batch: Batch, max_bytes: usize, now: Instant) {
+    pub(super) fn split(&mut self, batch: ProducerBatch, max_bytes: usize, now: Instant) {
         self.leave_flight(&batch);
         self.split_again(batch, max_bytes, now);
     }
 
-    fn split_again(&mut self, batch: Batch, max_bytes: usize, now: Instant) {
+    fn split_again(&mut self, batch: ProducerBatch, max_bytes: usize, now: Instant) {
         batch.split(max_bytes).into_iter().for_each(|part| self.put_back(part, now));
     }
 
     /// Has a batch in flight sent again, not before `not_before`.
-    pub(super) fn retry(&mut self, batch: Batch, not_before: Instant) {
+    pub(super) fn retry(&mut self, batch: ProducerBatch, not_before: Instant) {
         self.leave_flight(&batch);
         self.put_back(batch, not_before);
     }
 
-    fn put_back(&mut self, batch: Batch, not_before: Instant) {
+    fn put_back(&mut self, batch: ProducerBatch, not_before: Instant) {
         // Failures arrive in any order, but batches must be sent again in that of their sequence numbers.
         let at = self.retries.partition_point(|(_, other)| other.order < batch.order);
         self.retries.insert(at, (not_before, batch));
@@ -252,14 +252,14 @@ impl PartitionQueue {
 
     /// Puts a batch back and holds all batches of the partition until [`PartitionQueue::take_leaderless`], because the leader of
     /// the partition is unknown.
-    pub(super) fn await_leader(&mut self, batch: Batch, now: Instant) {
+    pub(super) fn await_leader(&mut self, batch: ProducerBatch, now: Instant) {
         self.awaits_leader = true;
         self.retry(batch, now);
     }
 
     /// Ends the wait for the partition's leader and returns the first batch that waited; `None` if all of them have failed
     /// meanwhile.
-    pub(super) fn take_leaderless(&mut self) -> Option<Batch> {
+    pub(super) fn take_leaderless(&mut self) -> Option<ProducerBatch> {
         self.awaits_leader = false;
         let (_, batch) = self.retries.pop_front()?;
         self.in_flight.push((batch.order, batch.outcome.clone()));
@@ -267,7 +267,7 @@ impl PartitionQueue {
     }
 
     /// Handles an error of the broker about the sequence number of a batch in flight. Returns whether to send the batch again.
-    pub(super) fn sequence_error(&mut self, batch: &Batch, code: ErrorCode) -> bool {
+    pub(super) fn sequence_error(&mut self, batch: &ProducerBatch, code: ErrorCode) -> bool {
         let is_first = self.in_flight.iter().all(|(order, _)| *order >= batch.order)
             && self.retries.front().is_none_or(|(_, other)| other.order > batch.order);
         match code {
@@ -291,7 +291,7 @@ impl PartitionQueue {
     }
 
     /// Removes and returns the batches that are not in flight and whose first record came at `opened` or before.
-    pub(super) fn take_opened_before(&mut self, opened: Instant) -> Vec<Batch> {
+    pub(super) fn take_opened_before(&mut self, opened: Instant) -> Vec<ProducerBatch> {
         let mut taken = Vec::new();
         while self.retries.front().is_some_and(|(_, batch)| batch.opened <= opened) {
             let (_, batch) = self.retries.pop_front().expect("there is one");
@@ -304,7 +304,7 @@ impl PartitionQueue {
         taken
     }
 
-    fn leave_flight(&mut self, batch: &Batch) {
+    fn leave_flight(&mut self, batch: &ProducerBatch) {
         self.in_flight.retain(|(order, _)| *order != batch.order);
     }
 
@@ -336,7 +336,7 @@ impl PartitionQueue {
         true
     }
 
-    fn number(&mut self, batch: &mut Batch) {
+    fn number(&mut self, batch: &mut ProducerBatch) {
         if let Some(identity) = self.identity {
             batch.set_number(BatchSequence { identity, base_sequence: self.next_sequence });
             self.next_sequence = sequence_after(self.next_sequence, i64::from(batch.record_count()));
@@ -352,7 +352,7 @@ pub(super) fn is_sequence_error(code: ErrorCode) -> bool {
 }
 
 /// Returns the error for a batch whose delivery timeout has passed: that of its last attempt, if there was one.
-pub(super) fn expired(batch: &Batch, after: Duration) -> SendError {
+pub(super) fn expired(batch: &ProducerBatch, after: Duration) -> SendError {
     batch.last_error.clone().map_or(SendError::Expired { after }, SendError::Request)
 }
 

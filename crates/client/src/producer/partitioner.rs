@@ -52,11 +52,11 @@ impl Default for Partitioner {
     }
 }
 
-type Decide = dyn Fn(&ProducerRecord<'_>, i32) -> PartitionIndex + Send + Sync;
+type PartitionerFn = dyn Fn(&ProducerRecord<'_>, i32) -> PartitionIndex + Send + Sync;
 
 /// A function of the caller that chooses the partition of a record. Clones are cheap.
 #[derive(Clone)]
-pub struct CustomPartitioner(Arc<Decide>);
+pub struct CustomPartitioner(Arc<PartitionerFn>);
 
 impl fmt::Debug for CustomPartitioner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

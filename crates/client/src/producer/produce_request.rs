@@ -10,7 +10,7 @@ use wire::messages::produce::{
 use wire::{ErrorCode, Records};
 
 use super::batch::ReadyBatch;
-use super::delivery::Stored;
+use super::delivery::StoredBatch;
 use super::partition_queue::is_sequence_error;
 use crate::{CallError, Refusal, RequestError};
 
@@ -40,7 +40,7 @@ pub(super) struct AddressedBatch {
 }
 
 /// The result of one Produce request for one batch: the place where the batch was stored, or the failure.
-pub(super) type BatchResult = Result<Stored, BatchFailure>;
+pub(super) type BatchResult = Result<StoredBatch, BatchFailure>;
 
 #[derive(Clone)]
 pub(super) struct BatchFailure {
@@ -136,13 +136,13 @@ pub(super) fn batch_results(response: &ProduceResponse<'_>, batches: &[Addressed
 }
 
 /// Returns the result for a batch that was sent or stored, but whose offset is unknown.
-pub(super) fn stored_without_offset(ready: &ReadyBatch) -> Stored {
-    Stored { partition: ready.partition, base_offset: None, append_time: Timestamp::NONE }
+pub(super) fn stored_without_offset(ready: &ReadyBatch) -> StoredBatch {
+    StoredBatch { partition: ready.partition, base_offset: None, append_time: Timestamp::NONE }
 }
 
 fn result_of(response: &PartitionProduceResponse<'_>, ready: &ReadyBatch) -> BatchResult {
     match response.error_code {
-        ErrorCode::NONE => Ok(Stored {
+        ErrorCode::NONE => Ok(StoredBatch {
             base_offset: (response.base_offset >= 0).then_some(Offset(response.base_offset)),
             append_time: Timestamp(response.log_append_time_ms),
             ..stored_without_offset(ready)
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn a_duplicate_of_a_batch_that_was_never_sent_before_is_a_failure() {
-        let batch = super::super::batch::Batch::new(record::Compression::None, tokio::time::Instant::now());
+        let batch = super::super::batch::ProducerBatch::new(record::Compression::None, tokio::time::Instant::now());
         let mut ready = ReadyBatch { topic: "t".into(), partition: record::PartitionIndex(0), batch };
         let response =
             PartitionProduceResponse { error_code: ErrorCode::DUPLICATE_SEQUENCE_NUMBER, ..Default::default() };

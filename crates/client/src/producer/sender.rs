@@ -11,12 +11,12 @@ use wire::Api;
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::produce::ProduceRequest;
 
-use super::accumulator::Queues;
-use super::batch::{Batch, ProducerIdentity, ReadyBatch};
+use super::accumulator::RecordAccumulator;
+use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
 use super::partition_queue::expired;
 use super::produce_request::{self, AddressedBatch, BatchFailure, BatchResult, batch_results, count_of_request};
 use super::request_order::{OrderTicket, RequestOrder};
-use super::shared_state::Shared;
+use super::shared_state::SharedProducerState;
 use super::transaction::TransactionScope;
 use super::{Acks, SendError};
 use crate::{CallError, Refusal, RequestError, TopicPartition};
@@ -25,7 +25,7 @@ use crate::{CallError, Refusal, RequestError, TopicPartition};
 const LAST_BY_NAME: i16 = 12;
 
 /// Sends batches until the producer is dropped and each batch has a result.
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<SharedProducerState>) {
     let mut request_order = RequestOrder::default();
     let max_age = shared.client.config().metadata_max_age;
     let mut refresh = Instant::now() + max_age;
@@ -54,20 +54,20 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 /// Fails the waiting batches whose delivery timeout has passed.
-fn expire(shared: &Shared, now: Instant) {
+fn expire(shared: &SharedProducerState, now: Instant) {
     let expired_batches = shared.queues().take_expired(now);
     let after = shared.config.delivery_timeout;
     fail(shared, expired_batches, |batch| expired(batch, after));
 }
 
-fn fail(shared: &Shared, batches: Vec<Batch>, why: impl Fn(&Batch) -> SendError) {
+fn fail(shared: &SharedProducerState, batches: Vec<ProducerBatch>, why: impl Fn(&ProducerBatch) -> SendError) {
     for batch in batches {
         shared.queues().complete(&batch, Err(why(&batch)));
         shared.room.add_permits(batch.reserved);
     }
 }
 
-async fn renew_identity(shared: Arc<Shared>) {
+async fn renew_identity(shared: Arc<SharedProducerState>) {
     let mut tries = 0;
     while !shared.queues().is_done() {
         match fetch_identity(&shared).await {
@@ -88,7 +88,7 @@ async fn renew_identity(shared: Arc<Shared>) {
     }
 }
 
-async fn fetch_identity(shared: &Shared) -> Result<ProducerIdentity, RequestError> {
+async fn fetch_identity(shared: &SharedProducerState) -> Result<ProducerIdentity, RequestError> {
     // A new id would put the records outside of the transaction.
     if let Some(transaction) = &shared.transaction {
         return Err(transaction.broken());
@@ -103,7 +103,7 @@ async fn fetch_identity(shared: &Shared) -> Result<ProducerIdentity, RequestErro
 
 /// Requests the metadata of all topics of the producer again, because partitions may have been added. A failure is left to the
 /// next refresh.
-async fn refresh_topics(shared: Arc<Shared>) {
+async fn refresh_topics(shared: Arc<SharedProducerState>) {
     let names = shared.queues().topics();
     for name in names {
         match shared.client.refresh_topic(&name, false).await {
@@ -114,7 +114,7 @@ async fn refresh_topics(shared: Arc<Shared>) {
 }
 
 /// Starts to send batches to the leaders of their partitions. Batches without a known leader wait while it is looked up.
-fn dispatch(shared: &Arc<Shared>, request_order: &mut RequestOrder, ready: Vec<ReadyBatch>) {
+fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut RequestOrder, ready: Vec<ReadyBatch>) {
     let mut by_leader: HashMap<BrokerId, Vec<AddressedBatch>> = HashMap::new();
     let mut lost: HashMap<Arc<str>, Vec<ReadyBatch>> = HashMap::new();
     for ready in ready {
@@ -139,7 +139,7 @@ fn dispatch(shared: &Arc<Shared>, request_order: &mut RequestOrder, ready: Vec<R
 
 /// Requests the metadata of a topic for these partitions, whose leaders are unknown, and has the batches that waited for it sent.
 /// If there still is no leader, the attempt to send the batches counts as failed.
-async fn find(shared: Arc<Shared>, topic: Arc<str>, partitions: Vec<PartitionIndex>) {
+async fn find(shared: Arc<SharedProducerState>, topic: Arc<str>, partitions: Vec<PartitionIndex>) {
     let asked = shared.client.refresh_topic(&topic, false).await;
     if let Ok(found) = &asked {
         shared.queues().update_topic(found);
@@ -168,7 +168,12 @@ async fn find(shared: Arc<Shared>, topic: Arc<str>, partitions: Vec<PartitionInd
 }
 
 /// Sends batches to their leader, in as many requests as their sizes need, and handles the responses.
-async fn send(shared: Arc<Shared>, leader: BrokerId, mut batches: Vec<AddressedBatch>, mut ticket: OrderTicket) {
+async fn send(
+    shared: Arc<SharedProducerState>,
+    leader: BrokerId,
+    mut batches: Vec<AddressedBatch>,
+    mut ticket: OrderTicket,
+) {
     // Compression runs in this task, without the lock of the queues, and before the wait for its turn.
     batches.iter_mut().for_each(|batch| batch.ready.batch.build());
     batches.sort_by(|a, b| a.ready.topic.cmp(&b.ready.topic));
@@ -203,7 +208,7 @@ async fn send(shared: Arc<Shared>, leader: BrokerId, mut batches: Vec<AddressedB
 
 /// Returns the connection to a leader, once the transaction of the producer, if there is one, has the partitions to write to.
 async fn prepare(
-    shared: &Shared,
+    shared: &SharedProducerState,
     leader: BrokerId,
     partitions: &[TopicPartition],
 ) -> Result<Arc<Connection>, RequestError> {
@@ -214,14 +219,14 @@ async fn prepare(
     Ok(shared.client.broker_connection(leader).await?)
 }
 
-fn fail_all(shared: &Shared, batches: Vec<AddressedBatch>, failure: &BatchFailure) {
+fn fail_all(shared: &SharedProducerState, batches: Vec<AddressedBatch>, failure: &BatchFailure) {
     batches.into_iter().for_each(|batch| settle(shared, batch.ready, Err(failure.clone())));
 }
 
 /// Waits for `needed`, such as a connection, without which the batches cannot be sent. Removes each batch whose delivery timeout
 /// passes meanwhile and calls `end` for it. Returns `None` when no batch is left.
 async fn in_time<T>(
-    shared: &Shared,
+    shared: &SharedProducerState,
     batches: &mut Vec<AddressedBatch>,
     end: impl Fn(ReadyBatch),
     needed: impl Future<Output = T>,
@@ -236,7 +241,7 @@ async fn in_time<T>(
     }
 }
 
-fn end_expired(shared: &Shared, batches: &mut Vec<AddressedBatch>, end: impl Fn(ReadyBatch)) {
+fn end_expired(shared: &SharedProducerState, batches: &mut Vec<AddressedBatch>, end: impl Fn(ReadyBatch)) {
     let (now, timeout) = (Instant::now(), shared.config.delivery_timeout);
     let expired = batches.extract_if(.., |batch| batch.ready.batch.opened + timeout <= now);
     expired.for_each(|batch| end(batch.ready));
@@ -244,7 +249,7 @@ fn end_expired(shared: &Shared, batches: &mut Vec<AddressedBatch>, end: impl Fn(
 }
 
 /// Fails a batch whose delivery timeout passed before the batch was sent.
-fn end_unsent(shared: &Shared, ready: ReadyBatch) {
+fn end_unsent(shared: &SharedProducerState, ready: ReadyBatch) {
     let reserved = ready.batch.reserved;
     let error = expired(&ready.batch, shared.config.delivery_timeout);
     shared.queues().finish(ready, Err(error));
@@ -252,10 +257,14 @@ fn end_unsent(shared: &Shared, ready: ReadyBatch) {
 }
 
 /// The batches of one Produce request, and the result of handing the request to the connection; `Ok(None)` if it has no response.
-type Submitted = (Vec<AddressedBatch>, Result<Option<PendingResponse>, CallError>);
+type SubmittedRequest = (Vec<AddressedBatch>, Result<Option<PendingResponse>, CallError>);
 
 /// Hands the Produce requests for all batches to the connection. Returns the batches of each request with its pending response.
-async fn submit_all(shared: &Shared, connection: &Arc<Connection>, mut batches: Vec<AddressedBatch>) -> Vec<Submitted> {
+async fn submit_all(
+    shared: &SharedProducerState,
+    connection: &Arc<Connection>,
+    mut batches: Vec<AddressedBatch>,
+) -> Vec<SubmittedRequest> {
     let mut under_way = Vec::new();
     while !batches.is_empty() {
         let rest = batches.split_off(count_of_request(&batches, shared.config.max_request_bytes));
@@ -270,7 +279,7 @@ async fn submit_all(shared: &Shared, connection: &Arc<Connection>, mut batches: 
 /// Hands one Produce request to the connection, without the batches whose delivery timeout passes before the connection takes it.
 /// Returns `None` if no batch is left.
 async fn submit(
-    shared: &Shared,
+    shared: &SharedProducerState,
     connection: &Arc<Connection>,
     batches: &mut Vec<AddressedBatch>,
 ) -> Option<Result<Option<PendingResponse>, CallError>> {
@@ -295,7 +304,7 @@ async fn submit(
 }
 
 /// Waits for the response to a Produce request and settles its batches. A batch waits only until its delivery timeout.
-async fn handle_response(shared: &Shared, mut pending: PendingResponse, mut batches: Vec<AddressedBatch>) {
+async fn handle_response(shared: &SharedProducerState, mut pending: PendingResponse, mut batches: Vec<AddressedBatch>) {
     let address = pending.address().clone();
     let after = shared.config.delivery_timeout;
     let late = |ready| {
@@ -313,7 +322,7 @@ async fn handle_response(shared: &Shared, mut pending: PendingResponse, mut batc
 }
 
 /// Handles the result of a request for one batch: completes the batch, or puts it back to be sent again.
-fn settle(shared: &Shared, mut ready: ReadyBatch, result: BatchResult) {
+fn settle(shared: &SharedProducerState, mut ready: ReadyBatch, result: BatchResult) {
     let now = Instant::now();
     let reserved = ready.batch.reserved;
     let mut queues = shared.queues();
@@ -349,7 +358,12 @@ fn settle(shared: &Shared, mut ready: ReadyBatch, result: BatchResult) {
     shared.room.add_permits(reserved);
 }
 
-fn retry(shared: &Shared, mut queues: MutexGuard<'_, Queues>, mut ready: ReadyBatch, failure: BatchFailure) {
+fn retry(
+    shared: &SharedProducerState,
+    mut queues: MutexGuard<'_, RecordAccumulator>,
+    mut ready: ReadyBatch,
+    failure: BatchFailure,
+) {
     tracing::debug!(error = %failure.error, tries = ready.batch.tries, "a batch is sent again");
     let pause = shared.client.next_pause(ready.batch.tries);
     ready.batch.tries += 1;

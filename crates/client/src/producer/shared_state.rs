@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore};
 
 use super::ProducerConfig;
-use super::accumulator::Queues;
+use super::accumulator::RecordAccumulator;
 use super::transaction::TransactionScope;
 use crate::Client;
 use crate::mutex::lock;
 
-pub(super) struct Shared {
+pub(super) struct SharedProducerState {
     pub(super) client: Client,
     pub(super) config: ProducerConfig,
-    pub(super) queues: Mutex<Queues>,
+    pub(super) queues: Mutex<RecordAccumulator>,
     /// The free bytes of the producer's buffer, as permits.
     pub(super) room: Semaphore,
     /// Wakes the sender task when a batch is due, or when the time at which the next one is due has changed.
@@ -22,8 +22,8 @@ pub(super) struct Shared {
     pub(super) transaction: Option<Arc<TransactionScope>>,
 }
 
-impl Shared {
-    pub(super) fn queues(&self) -> MutexGuard<'_, Queues> {
+impl SharedProducerState {
+    pub(super) fn queues(&self) -> MutexGuard<'_, RecordAccumulator> {
         lock(&self.queues)
     }
 }

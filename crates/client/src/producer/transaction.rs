@@ -9,7 +9,7 @@ use wire::messages::add_partitions_to_txn::{
 };
 
 use super::batch::ProducerIdentity;
-use crate::coordinator::{Coordinator, by_topic, check_partitions};
+use crate::coordinator::{CoordinatorClient, by_topic, check_partitions};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The last version of AddPartitionsToTxn that clients send. Brokers send the later ones to each other.
@@ -20,15 +20,15 @@ const LAST_WITH_ANNOUNCEMENTS: i16 = 11;
 
 /// The transaction that all records of a producer belong to.
 pub(crate) struct TransactionScope {
-    pub(super) coordinator: Arc<Coordinator>,
+    pub(super) coordinator: Arc<CoordinatorClient>,
     pub(super) identity: ProducerIdentity,
     /// The partitions that the coordinator knows; `None` if brokers tell it themselves (KIP-890). Locked while the coordinator is
     /// asked, so that no batch overtakes the question.
-    announced: Option<Mutex<Announced>>,
+    announced: Option<Mutex<AddedPartitions>>,
 }
 
 #[derive(Default)]
-struct Announced {
+struct AddedPartitions {
     partitions: BTreeSet<TopicPartition>,
     /// `true` once the transaction is about to end. Another partition would begin a new one.
     is_over: bool,
@@ -36,7 +36,11 @@ struct Announced {
 
 impl TransactionScope {
     /// Creates a transaction without records. With `announces` the coordinator learns of each partition before its first batch.
-    pub(crate) fn new(coordinator: Arc<Coordinator>, identity: ProducerIdentity, announces: bool) -> TransactionScope {
+    pub(crate) fn new(
+        coordinator: Arc<CoordinatorClient>,
+        identity: ProducerIdentity,
+        announces: bool,
+    ) -> TransactionScope {
         TransactionScope { coordinator, identity, announced: announces.then(Mutex::default) }
     }
 

@@ -12,7 +12,7 @@ use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
 };
 
-use crate::coordinator::{Coordinator, Membership, check_partitions};
+use crate::coordinator::{CoordinatorClient, Membership, check_partitions};
 use crate::producer::ProducerIdentity;
 use crate::{Client, CommittedOffset, ErrorCode, GroupConsumer, Refusal, RequestError, TopicPartition};
 
@@ -32,7 +32,7 @@ pub(super) async fn has_own_epochs(client: &Client) -> Result<bool, RequestError
 
 /// Requests the id and epoch of a transactional producer. With its `present` identity, it gets the next epoch.
 pub(super) async fn init(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     timeout: Duration,
     present: Option<ProducerIdentity>,
 ) -> Result<ProducerIdentity, RequestError> {
@@ -55,7 +55,7 @@ pub(super) async fn init(
 /// Apache Kafka refuses this wrongly while the coordinator changes: the old one by its outdated state, and the new one until all partitions
 /// know the end of the last transaction. So the request is sent again as long as no other producer has replaced this one.
 pub(super) async fn end(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
     committed: bool,
     has_own_epochs: bool,
@@ -75,13 +75,13 @@ pub(super) async fn end(
 }
 
 /// Returns whether the coordinator says that no other producer has replaced this one. An outdated coordinator knows an earlier epoch.
-async fn is_present(coordinator: &Coordinator, producer: ProducerIdentity) -> bool {
+async fn is_present(coordinator: &CoordinatorClient, producer: ProducerIdentity) -> bool {
     let described = coordinator.client().admin().describe_transaction(coordinator.name()).await;
     described.is_ok_and(|present| present.producer_id == producer.id.0 && present.producer_epoch <= producer.epoch.0)
 }
 
 async fn try_end(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
     committed: bool,
     has_own_epochs: bool,
@@ -118,10 +118,10 @@ pub(super) fn no_member(consumer: &GroupConsumer) -> RequestError {
 
 /// Commits offsets of a group with a transaction.
 pub(super) async fn commit_offsets(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
     has_own_epochs: bool,
-    (group, member): (&Coordinator, Membership),
+    (group, member): (&CoordinatorClient, Membership),
     offsets: &[(TopicPartition, CommittedOffset)],
 ) -> Result<(), RequestError> {
     // With epochs of their own, the group's coordinator announces the offsets itself.
@@ -166,7 +166,7 @@ fn partition<'a>((partition, offset): &'a (TopicPartition, CommittedOffset)) -> 
 }
 
 async fn announce_offsets(
-    coordinator: &Coordinator,
+    coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
     group_id: &str,
 ) -> Result<(), RequestError> {

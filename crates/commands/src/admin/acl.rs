@@ -10,10 +10,10 @@ use client::{
 };
 use serde_json::{Value, json};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -30,16 +30,16 @@ const HOW_TO_SWITCH_ON: &str =
 /// Add, show, remove and check ACLs, which say who may do what
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Add(Add),
-    List(List),
-    Remove(Remove),
-    Check(Check),
+pub enum AclCommand {
+    Add(AclAddArgs),
+    List(AclListArgs),
+    Remove(AclRemoveArgs),
+    Check(AclCheckArgs),
 }
 
 /// The resources that ACLs are about.
 #[derive(Debug, clap::Args)]
-struct Resources {
+struct AclResourceArgs {
     /// Topic; `*` stands for all topics
     #[arg(long, value_name = "NAME")]
     topic: Vec<String>,
@@ -64,7 +64,7 @@ Examples:
   ottla acl add --user mallory --deny --do all --topic '*'
 
 An ACL that allows read, write, delete or alter also allows describe. An ACL that denies wins over all that allow.")]
-pub struct Add {
+pub struct AclAddArgs {
     /// User that the ACL is about, or a principal such as `User:alice`; `*` stands for everybody
     #[arg(long, value_name = "NAME", value_parser = principal, required = true)]
     user: Vec<String>,
@@ -72,7 +72,7 @@ pub struct Add {
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation(), required = true)]
     operations: Vec<Operation>,
     #[command(flatten)]
-    on: Resources,
+    on: AclResourceArgs,
     /// Take the names of resources as the beginnings of names
     #[arg(long)]
     prefix: bool,
@@ -91,12 +91,12 @@ Examples:
   ottla acl list
   ottla acl list --topic orders                      also ACLs for `*` and for the beginning of the name
   ottla acl list --json | jq -r 'select(.permission == \"deny\") | .principal'")]
-pub struct List {
+pub struct AclListArgs {
     /// Show only the ACLs about this user; those about everybody have the user `*`
     #[arg(long, value_name = "NAME", value_parser = principal)]
     user: Option<String>,
     #[command(flatten)]
-    on: Resources,
+    on: AclResourceArgs,
 }
 
 /// Remove the ACLs that match all options; the options of `ottla acl add` remove what it has added
@@ -106,7 +106,7 @@ Examples:
   ottla acl remove --user bob --do read --topic orders
   ottla acl remove --user mallory --deny
   ottla acl remove --topic staging- --prefix")]
-pub struct Remove {
+pub struct AclRemoveArgs {
     /// User that the ACLs are about, or a principal such as `User:alice`; `*` stands for ACLs about everybody
     #[arg(long, value_name = "NAME", value_parser = principal, required_unless_present_any = ["topic", "group", "transactional_id", "cluster"])]
     user: Vec<String>,
@@ -114,7 +114,7 @@ pub struct Remove {
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation())]
     operations: Vec<Operation>,
     #[command(flatten)]
-    on: Resources,
+    on: AclResourceArgs,
     /// Remove ACLs about the beginnings of names
     #[arg(long)]
     prefix: bool,
@@ -134,7 +134,7 @@ Examples:
   ottla acl check --user bob --do read --topic orders --group readers --host 10.0.0.7
 
 The exit code is 0 if everything is allowed, and 1 otherwise. Only Ottla brokers answer.")]
-pub struct Check {
+pub struct AclCheckArgs {
     /// User that would do it, or a principal such as `User:alice`
     #[arg(long, value_name = "NAME", value_parser = principal)]
     user: String,
@@ -142,7 +142,7 @@ pub struct Check {
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation(), required = true)]
     operations: Vec<Operation>,
     #[command(flatten)]
-    on: Resources,
+    on: AclResourceArgs,
     /// IP address from which the user would connect
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     host: IpAddr,
@@ -170,7 +170,7 @@ fn hosts(text: &str) -> Result<String, InvalidInput> {
     }
 }
 
-impl Resources {
+impl AclResourceArgs {
     /// Returns the type and the name of each resource.
     fn named(&self) -> Vec<(ResourceType, &str)> {
         let lists = [
@@ -186,14 +186,14 @@ impl Resources {
     ///
     /// # Errors
     /// There is no resource, or an operation exists on none of them.
-    fn with(&self, operations: &[Operation]) -> Result<Vec<(ResourceType, &str, Operation)>, Failure> {
+    fn with(&self, operations: &[Operation]) -> Result<Vec<(ResourceType, &str, Operation)>, CommandError> {
         let named = self.named();
         if named.is_empty() {
-            return Err(Failure::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
+            return Err(CommandError::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
         }
         // The cluster would refuse the ACLs for this resource, and take the others.
         if let Some((kind, _)) = named.iter().find(|(_, name)| name.is_empty()) {
-            return Err(Failure::usage(format!("the name of a {kind} must not be empty")));
+            return Err(CommandError::usage(format!("the name of a {kind} must not be empty")));
         }
         let exists = |kind: ResourceType, operation: Operation| {
             operation == Operation::All || kind.operations().contains(&operation)
@@ -202,7 +202,9 @@ impl Resources {
             let (kind, _) = named[0];
             let known: Vec<&str> = kind.operations().iter().map(|operation| operation.name()).collect();
             let known = known.join(", ");
-            return Err(Failure::usage(format!("`{operation}` doesn't exist for a {kind}; these do: all, {known}")));
+            return Err(CommandError::usage(format!(
+                "`{operation}` doesn't exist for a {kind}; these do: all, {known}"
+            )));
         }
         let each = named.iter().flat_map(|(kind, name)| operations.iter().map(|one| (*kind, *name, *one)));
         Ok(each.filter(|(kind, _, operation)| exists(*kind, *operation)).collect())
@@ -210,17 +212,17 @@ impl Resources {
 }
 
 /// Runs a subcommand of `ottla acl`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: AclCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::Add(args) => add(&args, &admin, output).await,
-        Command::List(args) => list(&args, &admin, output).await,
-        Command::Remove(args) => remove(&args, &admin, output).await,
-        Command::Check(args) => check(&args, &admin, output).await,
+        AclCommand::Add(args) => add(&args, &admin, output).await,
+        AclCommand::List(args) => list(&args, &admin, output).await,
+        AclCommand::Remove(args) => remove(&args, &admin, output).await,
+        AclCommand::Check(args) => check(&args, &admin, output).await,
     }
 }
 
-async fn add(args: &Add, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn add(args: &AclAddArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let on = args.on.with(&args.operations)?;
     let acl = |(principal, (kind, name, operation)): (&String, &(ResourceType, &str, Operation))| Acl {
         resource_type: *kind,
@@ -236,7 +238,7 @@ async fn add(args: &Add, admin: &Admin, output: Output) -> Result<(), Failure> {
     report(added.into_iter().map(|(acl, added)| added.map(|()| vec![acl])), "added", output)
 }
 
-async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list(args: &AclListArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let of_user = AclFilter { principal: args.user.clone(), ..AclFilter::default() };
     let applying = |(kind, name): (ResourceType, &str)| AclFilter {
         resource_type: Some(kind),
@@ -271,7 +273,7 @@ async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure>
     Ok(output.table(&table)?)
 }
 
-async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let any = AclFilter { host: args.host.clone(), permission: Some(permission(args.deny)), ..AclFilter::default() };
     let pattern = if args.prefix { Pattern::Prefixed } else { Pattern::Literal };
     let mut filters = vec![any];
@@ -284,7 +286,10 @@ async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Fail
     });
     let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
     if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
-        return Err(Failure::of(crate::failure::Kind::Existence, "no ACL matches: `ottla acl list` shows them"));
+        return Err(CommandError::of(
+            crate::failure::FailureKind::Existence,
+            "no ACL matches: `ottla acl list` shows them",
+        ));
     }
     report(removed.into_iter().map(|(_, removed)| removed), "removed", output)
 }
@@ -302,7 +307,7 @@ fn each<T>(filters: &mut Vec<AclFilter>, values: &[T], set: impl Fn(&mut AclFilt
     *filters = filters.iter().flat_map(|filter| values.iter().map(move |value| with(filter, value))).collect();
 }
 
-async fn check(args: &Check, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn check(args: &AclCheckArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let questions: Vec<AccessQuestion> = args
         .on
         .with(&args.operations)?
@@ -318,7 +323,9 @@ async fn check(args: &Check, admin: &Admin, output: Output) -> Result<(), Failur
     let decisions = match admin.check_access(&questions).await {
         // Kafka closes the connection on a request that it doesn't know.
         Err(RequestError::Call(CallError::Closed { address, .. })) => {
-            return Err(Failure::failed(format!("{address} doesn't tell what it would decide: only Ottla brokers do")));
+            return Err(CommandError::failed(format!(
+                "{address} doesn't tell what it would decide: only Ottla brokers do"
+            )));
         }
         decisions => decisions.map_err(explained)?,
     };
@@ -340,7 +347,7 @@ async fn check(args: &Check, admin: &Admin, output: Output) -> Result<(), Failur
     }
     match denied {
         0 => Ok(()),
-        _ => Err(Failure::failed(format!("{} may not do everything", args.user))),
+        _ => Err(CommandError::failed(format!("{} may not do everything", args.user))),
     }
 }
 
@@ -352,8 +359,8 @@ fn permission(denies: bool) -> Permission {
 fn report(
     results: impl Iterator<Item = Result<Vec<Acl>, client::Refusal>>,
     done: &str,
-    output: Output,
-) -> Result<(), Failure> {
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let mut failures = Vec::new();
     for result in results {
         match result {
@@ -361,15 +368,15 @@ fn report(
             Err(refusal) => failures.push(explained(refusal)),
         }
     }
-    Failure::of_all(failures)
+    CommandError::of_all(failures)
 }
 
 /// Adds a hint to the error of a broker without an authorizer.
-fn explained(error: impl Into<RequestError>) -> Failure {
+fn explained(error: impl Into<RequestError>) -> CommandError {
     let error = error.into();
     match error.code() {
-        Some(ErrorCode::SECURITY_DISABLED) => Failure::from(error).with_hint(Some(HOW_TO_SWITCH_ON)),
-        _ => Failure::from(error),
+        Some(ErrorCode::SECURITY_DISABLED) => CommandError::from(error).with_hint(Some(HOW_TO_SWITCH_ON)),
+        _ => CommandError::from(error),
     }
 }
 

@@ -14,12 +14,12 @@ mod status_poll;
 use client::Quorum;
 use serde_json::{Value, json};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::output::formatting::{plural, time};
-use crate::output::{Output, table};
-use overview::Overview;
-use status_poll::{QuorumState, Survey};
+use crate::output::{OutputFormat, table};
+use overview::ClusterOverview;
+use status_poll::{ClusterStatus, QuorumState};
 
 /// Show the nodes of the cluster, their partitions, and the metadata quorum; empty and remove nodes
 #[derive(Debug, clap::Args)]
@@ -36,53 +36,53 @@ Examples:
 
 The exit code is 1 if the cluster has no quorum, and with --check if it has any problem."
 )]
-pub struct Args {
+pub struct ClusterArgs {
     #[command(subcommand)]
-    command: Option<Command>,
+    command: Option<ClusterCommand>,
     #[command(flatten)]
-    describe: Describe,
+    describe: ClusterDescribeArgs,
 }
 
 #[derive(Debug, clap::Args)]
-struct Describe {
+struct ClusterDescribeArgs {
     /// Fail if anything is wrong, such as a node that is down or a replica out of sync; for rolling restarts
     #[arg(long)]
     check: bool,
 }
 
 #[derive(Debug, clap::Subcommand)]
-enum Command {
+enum ClusterCommand {
     /// Show the nodes, the number of partitions without a leader or with replicas out of sync, and what is wrong (default)
     #[command(after_help = "Example:\n  ottla cluster describe --json | jq '.brokers[].address'")]
-    Describe(Describe),
+    Describe(ClusterDescribeArgs),
     /// Show the nodes of the metadata quorum, and the lag of each one
     #[command(after_help = "Example:\n  ottla cluster quorum --json | jq .leader")]
     Quorum,
     /// Move all partitions of a node to the others, so that the node can be removed
     #[command(after_help = drain::EXAMPLES)]
-    Drain(drain::Args),
+    Drain(drain::DrainArgs),
     /// Remove a node that was stopped for good and has no partitions
     #[command(after_help = "Example:\n  ottla cluster remove 3")]
-    Remove(remove::Args),
+    Remove(remove::RemoveNodeArgs),
     /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
     #[command(after_help = elect::EXAMPLES)]
-    Elect(elect::Args),
+    Elect(elect::ElectLeadersArgs),
     /// Continue with a single controller after most of the others are lost for good; runs on the stopped node's machine
     #[command(after_help = recover::EXAMPLE)]
-    Recover(recover::Args),
+    Recover(recover::RecoverQuorumArgs),
 }
 
 /// Runs a subcommand of `ottla cluster`; `describe` if none is given.
-pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
-    let command = match args.command.unwrap_or(Command::Describe(args.describe)) {
+pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    let command = match args.command.unwrap_or(ClusterCommand::Describe(args.describe)) {
         // It works on the files of a stopped node, and needs no cluster.
-        Command::Recover(args) => return recover::run(&args, output),
+        ClusterCommand::Recover(args) => return recover::run(&args, output),
         command => command,
     };
     // Connecting would request metadata, which a node without a quorum may never return.
     let client = connect.unconnected()?;
-    let survey = Survey::take(&client).await?;
-    if let Command::Describe(args) = &command {
+    let survey = ClusterStatus::take(&client).await?;
+    if let ClusterCommand::Describe(args) = &command {
         return describe(args, &survey, output).await;
     }
     // All other commands need the active controller, and would wait for it without a word.
@@ -92,17 +92,21 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     // From here on the client may use all brokers, so that a long drain survives the restart of one.
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
-        (Command::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
-        (Command::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
-        (Command::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
+        (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
+        (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
+        (ClusterCommand::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),
         (_, QuorumState::Untold(error)) => Err(error.into()),
         (_, QuorumState::Lost) => unreachable!("a lost quorum is an outage"),
     }
 }
 
-async fn describe(args: &Describe, survey: &Survey, output: Output) -> Result<(), Failure> {
-    let overview = Overview::load(survey).await?;
+async fn describe(
+    args: &ClusterDescribeArgs,
+    survey: &ClusterStatus,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let overview = ClusterOverview::load(survey).await?;
     if output.json {
         output.line("", &overview.json())?
     } else {
@@ -111,13 +115,13 @@ async fn describe(args: &Describe, survey: &Survey, output: Output) -> Result<()
     match (survey.outage(), overview.problems().len()) {
         (Some(outage), _) => Err(outage),
         (None, problems @ 1..) if args.check => {
-            Err(Failure::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
+            Err(CommandError::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
         }
         (None, _) => Ok(()),
     }
 }
 
-fn quorum(quorum: &Quorum, output: Output) -> Result<(), Failure> {
+fn quorum(quorum: &Quorum, output: OutputFormat) -> Result<(), CommandError> {
     let end = |id| quorum.voters.iter().find(|voter| voter.id == id).and_then(|voter| voter.log_end_offset);
     let leader_end = quorum.leader.and_then(end);
     let voters = quorum.voters.iter().map(|replica| (replica, "voter"));

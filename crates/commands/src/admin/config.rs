@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use client::{Admin, BrokerId, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::key_value::SettingParser;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -20,15 +20,15 @@ Examples:
 /// Show and change the configs of brokers, topics, groups and client metrics
 #[derive(clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Describe(Describe),
-    Alter(Alter),
+pub enum ConfigCommand {
+    Describe(ConfigDescribeArgs),
+    Alter(ConfigAlterArgs),
 }
 
 /// The resource whose configs are shown or changed. The options have the names of Kafka's `kafka-configs.sh`.
 #[derive(Debug, clap::Args)]
 #[group(multiple = false)]
-struct Resource {
+struct ConfigResourceArgs {
     /// Configs of the broker with this id
     #[arg(long, value_name = "ID")]
     broker: Option<i32>,
@@ -57,12 +57,12 @@ Examples:
   ottla config describe --broker 1 log.retention.ms log.segment.bytes
   ottla config describe --group readers --all
   ottla config describe --all --json | jq -r 'select(.read_only | not) | .key'")]
-pub struct Describe {
+pub struct ConfigDescribeArgs {
     /// Show only these keys, whether they were set or not
     #[arg(value_name = "KEY")]
     keys: Vec<String>,
     #[command(flatten)]
-    of: Resource,
+    of: ConfigResourceArgs,
     /// Also show the defaults of configs that were not set
     #[arg(short, long)]
     all: bool,
@@ -75,9 +75,9 @@ Examples:
   ottla config alter --broker 1 --set log.retention.ms=86400000
   ottla config alter --broker-defaults --unset log.retention.ms
   ottla config alter --group readers --set consumer.session.timeout.ms=60000")]
-pub struct Alter {
+pub struct ConfigAlterArgs {
     #[command(flatten)]
-    of: Resource,
+    of: ConfigResourceArgs,
     /// Set a config, by Kafka's key
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = SettingParser, required_unless_present = "unset")]
     set: Vec<(String, String)>,
@@ -86,7 +86,7 @@ pub struct Alter {
     unset: Vec<String>,
 }
 
-impl Resource {
+impl ConfigResourceArgs {
     /// Returns the resource that the options name, such as a broker; `None` if no such option is given.
     fn named(&self) -> Option<ConfigResource> {
         let broker = self.broker.map(|id| ConfigResource::Broker(BrokerId(id)));
@@ -100,15 +100,15 @@ impl Resource {
 }
 
 /// Runs a subcommand of `ottla config`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: ConfigCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::Describe(args) => describe(&args, &admin, output).await,
-        Command::Alter(args) => alter(args, &admin, output).await,
+        ConfigCommand::Describe(args) => describe(&args, &admin, output).await,
+        ConfigCommand::Alter(args) => alter(args, &admin, output).await,
     }
 }
 
-async fn describe(args: &Describe, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn describe(args: &ConfigDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let resources = match args.of.named() {
         Some(resource) => vec![resource],
         None => {
@@ -127,7 +127,7 @@ async fn describe(args: &Describe, admin: &Admin, output: Output) -> Result<(), 
     Ok(())
 }
 
-fn show(resource: &ConfigResource, configs: &[Config], output: Output) -> Result<(), Failure> {
+fn show(resource: &ConfigResource, configs: &[Config], output: OutputFormat) -> Result<(), CommandError> {
     if output.json {
         return Ok(configs.iter().try_for_each(|config| output.line("", &described(resource, config)))?);
     }
@@ -174,8 +174,8 @@ fn kind(resource: &ConfigResource) -> (&'static str, Value) {
     }
 }
 
-async fn alter(args: Alter, admin: &Admin, output: Output) -> Result<(), Failure> {
-    let resource = args.of.named().ok_or_else(|| Failure::usage("choose a resource, such as --broker 1"))?;
+async fn alter(args: ConfigAlterArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let resource = args.of.named().ok_or_else(|| CommandError::usage("choose a resource, such as --broker 1"))?;
     check_unset(&resource, &args.unset, admin).await?;
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.into_iter().map(|key| (key, None))).collect();
@@ -192,15 +192,15 @@ fn altered(changes: Vec<(String, Option<String>)>) -> serde_json::Map<String, Va
 
 /// Refuses to reset the configs `keys` if `resource` doesn't have one of them. Brokers accept the removal of any key, so a typing
 /// error would look like a success.
-pub async fn check_unset(resource: &ConfigResource, keys: &[String], admin: &Admin) -> Result<(), Failure> {
+pub async fn check_unset(resource: &ConfigResource, keys: &[String], admin: &Admin) -> Result<(), CommandError> {
     if keys.is_empty() { Ok(()) } else { check_keys(resource, keys, &admin.describe_configs(resource).await?) }
 }
 
 /// Refuses a config key in `keys` that isn't among the `configs` of `resource`.
-fn check_keys(resource: &ConfigResource, keys: &[String], configs: &[Config]) -> Result<(), Failure> {
+fn check_keys(resource: &ConfigResource, keys: &[String], configs: &[Config]) -> Result<(), CommandError> {
     let is_missing = |key: &&String| configs.iter().all(|config| config.key != **key);
     match keys.iter().find(is_missing) {
-        Some(key) => Err(Failure::failed(format!("{resource} has no config `{key}`"))),
+        Some(key) => Err(CommandError::failed(format!("{resource} has no config `{key}`"))),
         None => Ok(()),
     }
 }

@@ -9,11 +9,11 @@ mod reset_plan;
 use client::{Admin, ErrorCode, GroupDescription, GroupListing, Operation, Refusal};
 use serde_json::json;
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::formatting::{or_dash, plural};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -27,13 +27,13 @@ Examples:
 /// Show groups of consumers with their members, offsets and lag, and change their offsets
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    List(List),
-    Describe(describe::Describe),
-    Lag(lag::Lag),
-    Reset(reset::Reset),
-    Delete(Delete),
-    Explain(explain::Explain),
+pub enum GroupCommand {
+    List(GroupListArgs),
+    Describe(describe::GroupDescribeArgs),
+    Lag(lag::GroupLagArgs),
+    Reset(reset::GroupResetArgs),
+    Delete(GroupDeleteArgs),
+    Explain(explain::GroupExplainArgs),
 }
 
 /// List all groups
@@ -43,7 +43,7 @@ Examples:
   ottla group list
   ottla group list --state Empty --state Dead
   ottla group list --type consumer --json | jq -r .group")]
-pub struct List {
+pub struct GroupListArgs {
     /// Show only groups in this state, such as Stable or Empty; can be repeated
     #[arg(long, value_name = "STATE")]
     state: Vec<String>,
@@ -58,7 +58,7 @@ pub struct List {
 Examples:
   ottla group delete readers
   ottla group delete readers writers --yes")]
-pub struct Delete {
+pub struct GroupDeleteArgs {
     /// Groups to delete
     #[arg(required = true)]
     groups: Vec<String>,
@@ -68,19 +68,19 @@ pub struct Delete {
 }
 
 /// Runs a subcommand of `ottla group`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: GroupCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::List(args) => list(&args, &admin, output).await,
-        Command::Describe(args) => describe::run(&args, &admin, output).await,
-        Command::Lag(args) => lag::run(&args, &admin, output).await,
-        Command::Reset(args) => reset::run(&args, &admin, output).await,
-        Command::Delete(args) => delete(&args, &admin, output).await,
-        Command::Explain(args) => explain::run(&args, &admin, output).await,
+        GroupCommand::List(args) => list(&args, &admin, output).await,
+        GroupCommand::Describe(args) => describe::run(&args, &admin, output).await,
+        GroupCommand::Lag(args) => lag::run(&args, &admin, output).await,
+        GroupCommand::Reset(args) => reset::run(&args, &admin, output).await,
+        GroupCommand::Delete(args) => delete(&args, &admin, output).await,
+        GroupCommand::Explain(args) => explain::run(&args, &admin, output).await,
     }
 }
 
-async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list(args: &GroupListArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let states: Vec<&str> = args.state.iter().map(String::as_str).collect();
     let types: Vec<&str> = args.types.iter().map(String::as_str).collect();
     let groups = admin.list_groups(&states, &types).await?;
@@ -103,7 +103,7 @@ fn listed(group: &GroupListing) -> serde_json::Value {
     })
 }
 
-async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn delete(args: &GroupDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let groups = args.groups.join(", ");
     let question = format!("delete {} and all offsets ({groups})?", plural(args.groups.len() as u64, "group"));
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
@@ -122,14 +122,14 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
             let result = json!({"group": group, "deleted": outcome.is_ok()});
             output.line(&format!("deleted group `{group}`"), &result)?;
         }
-        failed.extend(outcome.err().map(Failure::from));
+        failed.extend(outcome.err().map(CommandError::from));
     }
-    Failure::of_all(failed)
+    CommandError::of_all(failed)
 }
 
 /// Fails if one of `groups` is missing, has members, or is protected by ACLs. The cluster would refuse that one, and
 /// delete the others.
-async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), Failure> {
+async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), CommandError> {
     let refusal = |group: String, code| Refusal { subject: format!("group `{group}`"), code, message: None };
     let obstacle = |(group, described): (String, Result<GroupDescription, Refusal>)| match described {
         Ok(described) if described.members.is_empty() => None,
@@ -137,7 +137,9 @@ async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), Failure> 
         // The message of the broker only repeats the name.
         Err(refusal) => Some(Refusal { message: None, ..refusal }),
     };
-    Failure::of_all(admin.describe_groups(groups).await?.into_iter().filter_map(obstacle).map(Failure::from))?;
+    CommandError::of_all(
+        admin.describe_groups(groups).await?.into_iter().filter_map(obstacle).map(CommandError::from),
+    )?;
     let unauthorized = admin.unauthorized_groups(groups, Operation::Delete).await?.into_iter();
-    Failure::of_all(unauthorized.map(|group| refusal(group, ErrorCode::GROUP_AUTHORIZATION_FAILED).into()))
+    CommandError::of_all(unauthorized.map(|group| refusal(group, ErrorCode::GROUP_AUTHORIZATION_FAILED).into()))
 }

@@ -3,10 +3,10 @@
 use client::{Admin, QuotaOwner, Quotas};
 use serde_json::{Map, Value, json};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -20,16 +20,16 @@ const DEFAULT: &str = "*";
 /// Limit the bytes, the time and the changes that clients may use
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Set(Set),
-    List(List),
-    Remove(Remove),
+pub enum QuotaCommand {
+    Set(QuotaSetArgs),
+    List(QuotaListArgs),
+    Remove(QuotaRemoveArgs),
 }
 
 /// The clients that have a quota.
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = true)]
-struct Owner {
+struct QuotaEntityArgs {
     /// Clients that have logged in as this user; `*` stands for each user without a quota of its own
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
@@ -49,9 +49,9 @@ Examples:
   ottla quota set --user '*' request_percentage=50             each user gets half of the time of a core
   ottla quota set --client-id etl controller_mutation_rate=10  partitions that are created or deleted per second
   ottla quota set --ip 10.0.0.7 connection_creation_rate=5     new connections per second")]
-pub struct Set {
+pub struct QuotaSetArgs {
     #[command(flatten)]
-    owner: Owner,
+    owner: QuotaEntityArgs,
     /// Name of a quota and its limit
     #[arg(value_name = "QUOTA=LIMIT", value_parser = limit, required = true)]
     limits: Vec<(String, f64)>,
@@ -63,7 +63,7 @@ pub struct Set {
 Examples:
   ottla quota list
   ottla quota list --json | jq -r .user")]
-pub struct List {}
+pub struct QuotaListArgs {}
 
 /// Remove the quotas of a user, a client id or an address
 #[derive(Debug, clap::Args)]
@@ -71,31 +71,36 @@ pub struct List {}
 Examples:
   ottla quota remove --user alice producer_byte_rate
   ottla quota remove --ip '*' connection_creation_rate")]
-pub struct Remove {
+pub struct QuotaRemoveArgs {
     #[command(flatten)]
-    owner: Owner,
+    owner: QuotaEntityArgs,
     /// Names of the quotas
     #[arg(value_name = "QUOTA", required = true)]
     names: Vec<String>,
 }
 
 /// Runs a subcommand of `ottla quota`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: QuotaCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::Set(Set { owner, limits }) => {
+        QuotaCommand::Set(QuotaSetArgs { owner, limits }) => {
             let limits: Vec<_> = limits.iter().map(|(name, limit)| (name.as_str(), Some(*limit))).collect();
             alter(&admin, owner, &limits, output).await
         }
-        Command::Remove(Remove { owner, names }) => {
+        QuotaCommand::Remove(QuotaRemoveArgs { owner, names }) => {
             let limits: Vec<_> = names.iter().map(|name| (name.as_str(), None)).collect();
             alter(&admin, owner, &limits, output).await
         }
-        Command::List(List {}) => list(&admin.list_quotas().await?, output),
+        QuotaCommand::List(QuotaListArgs {}) => list(&admin.list_quotas().await?, output),
     }
 }
 
-async fn alter(admin: &Admin, owner: Owner, limits: &[(&str, Option<f64>)], output: Output) -> Result<(), Failure> {
+async fn alter(
+    admin: &Admin,
+    owner: QuotaEntityArgs,
+    limits: &[(&str, Option<f64>)],
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let owner = owner.into_quota_owner();
     admin.alter_quotas(&owner, limits).await?;
     for (name, limit) in limits {
@@ -108,7 +113,7 @@ async fn alter(admin: &Admin, owner: Owner, limits: &[(&str, Option<f64>)], outp
     Ok(())
 }
 
-fn list(quotas: &[Quotas], output: Output) -> Result<(), Failure> {
+fn list(quotas: &[Quotas], output: OutputFormat) -> Result<(), CommandError> {
     let rows = quotas.iter().flat_map(|quotas| quotas.limits.iter().map(move |limit| (&quotas.owner, limit)));
     if output.json {
         for (owner, (name, limit)) in rows {
@@ -123,7 +128,7 @@ fn list(quotas: &[Quotas], output: Output) -> Result<(), Failure> {
     Ok(output.table(&table)?)
 }
 
-impl Owner {
+impl QuotaEntityArgs {
     fn into_quota_owner(self) -> QuotaOwner {
         let properties = [("user", self.user), ("client-id", self.client_id), ("ip", self.ip)];
         let named = properties.into_iter().filter_map(|(kind, name)| Some((kind.to_owned(), name?)));

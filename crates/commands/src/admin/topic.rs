@@ -10,12 +10,12 @@ mod replicas;
 use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Operation, Topic};
 use serde_json::{Value, json};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::input::key_value::key_value;
 use crate::output::formatting::plural;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,14 +29,14 @@ Examples:
 /// Create, list, describe, alter and delete topics
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Create(Create),
-    List(List),
-    Describe(describe::Describe),
-    Alter(alter::Alter),
-    Replicas(replicas::Replicas),
-    Delete(Delete),
-    DeleteRecords(delete_records::DeleteRecords),
+pub enum TopicCommand {
+    Create(TopicCreateArgs),
+    List(TopicListArgs),
+    Describe(describe::TopicDescribeArgs),
+    Alter(alter::TopicAlterArgs),
+    Replicas(replicas::TopicReplicasArgs),
+    Delete(TopicDeleteArgs),
+    DeleteRecords(delete_records::DeleteRecordsArgs),
 }
 
 /// Create a topic
@@ -46,7 +46,7 @@ Examples:
   ottla topic create greetings
   ottla topic create orders --partitions 12 --config max.message.bytes=2097152
   ottla topic create orders --if-not-exists")]
-pub struct Create {
+pub struct TopicCreateArgs {
     /// Name of the topic: letters, digits, `.`, `_` and `-`
     name: String,
     /// Number of partitions [default: the broker's num.partitions]
@@ -69,7 +69,7 @@ pub struct Create {
 Examples:
   ottla topic list
   ottla topic list --json | jq -r .name")]
-pub struct List {
+pub struct TopicListArgs {
     /// Include internal topics, such as __consumer_offsets
     #[arg(long)]
     internal: bool,
@@ -81,7 +81,7 @@ pub struct List {
 Examples:
   ottla topic delete greetings
   ottla topic delete greetings orders --yes")]
-pub struct Delete {
+pub struct TopicDeleteArgs {
     /// Topics to delete
     #[arg(required = true)]
     names: Vec<String>,
@@ -91,20 +91,20 @@ pub struct Delete {
 }
 
 /// Runs a subcommand of `ottla topic`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::Create(args) => create(args, &admin, output).await,
-        Command::List(args) => list(&args, &admin, output).await,
-        Command::Describe(args) => describe::run(&args, &admin, output).await,
-        Command::Alter(args) => alter::run(args, &admin, output).await,
-        Command::Replicas(args) => replicas::run(&args, &admin, output).await,
-        Command::Delete(args) => delete(&args, &admin, output).await,
-        Command::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
+        TopicCommand::Create(args) => create(args, &admin, output).await,
+        TopicCommand::List(args) => list(&args, &admin, output).await,
+        TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
+        TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
+        TopicCommand::Replicas(args) => replicas::run(&args, &admin, output).await,
+        TopicCommand::Delete(args) => delete(&args, &admin, output).await,
+        TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
     }
 }
 
-async fn create(args: Create, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn create(args: TopicCreateArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let topic = NewTopic {
         name: args.name.clone(),
         partitions: args.partitions,
@@ -139,7 +139,7 @@ fn layout(created: &CreatedTopic) -> String {
     format!(" with {} and {}{min}", plural(partitions.into(), "partition"), plural(replicas.into(), "replica"))
 }
 
-async fn list(args: &List, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list(args: &TopicListArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut topics = admin.list_topics().await?;
     topics.retain(|topic| args.internal || !topic.is_internal);
     if output.json {
@@ -170,7 +170,7 @@ fn replication_factor(topic: &Topic) -> usize {
     topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(0)
 }
 
-async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn delete(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let question =
         format!("delete {} and all records ({})?", plural(args.names.len() as u64, "topic"), args.names.join(", "));
     let names: Vec<&str> = args.names.iter().map(String::as_str).collect();
@@ -178,7 +178,7 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
     // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
     if names.len() > 1 {
         let described = admin.describe_topics(&names).await?.into_iter();
-        Failure::of_all(described.filter_map(|(_, topic)| topic.err().map(Failure::from)))?;
+        CommandError::of_all(described.filter_map(|(_, topic)| topic.err().map(CommandError::from)))?;
         unauthorized = admin.unauthorized_topics(&names, Operation::Delete).await?;
     }
     confirm(args.yes, &question, "nothing was deleted")?;
@@ -192,7 +192,7 @@ async fn delete(args: &Delete, admin: &Admin, output: Output) -> Result<(), Fail
     Ok(())
 }
 
-async fn delete_all(names: &[&str], admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn delete_all(names: &[&str], admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut failed = Vec::new();
     for (name, outcome) in admin.delete_topics(names).await? {
         match outcome {
@@ -200,5 +200,5 @@ async fn delete_all(names: &[&str], admin: &Admin, output: Output) -> Result<(),
             Err(refusal) => failed.push(refusal.into()),
         }
     }
-    Failure::of_all(failed)
+    CommandError::of_all(failed)
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
 use serde_json::json;
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::formatting::{duration, time};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -21,10 +21,10 @@ Examples:
 /// Show and abort transactions of producers
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    List(List),
-    Describe(Describe),
-    Abort(Abort),
+pub enum TxnCommand {
+    List(TxnListArgs),
+    Describe(TxnDescribeArgs),
+    Abort(TxnAbortArgs),
 }
 
 /// List all transactional ids, or the open transactions of a topic
@@ -37,7 +37,7 @@ Examples:
 
 A consumer with isolation.level=read_committed waits at the first open transaction of a partition. An open transaction without a
 transactional id is hanging: its coordinator doesn't know it and will not end it.")]
-pub struct List {
+pub struct TxnListArgs {
     /// Show the open transactions in the partitions of this topic, with the time of their last records
     #[arg(long, value_name = "TOPIC")]
     topic: Option<String>,
@@ -49,7 +49,7 @@ pub struct List {
 Examples:
   ottla txn describe billing-1
   ottla txn describe billing-1 --json")]
-pub struct Describe {
+pub struct TxnDescribeArgs {
     /// Transactional id to describe
     transactional_id: String,
 }
@@ -62,7 +62,7 @@ Examples:
   ottla txn abort --topic orders --partition 0 --start-offset 1200     a hanging transaction
 
 The producer of the transactional id can't go on: it has to be started again. `ottla txn list --topic` shows hanging transactions.")]
-pub struct Abort {
+pub struct TxnAbortArgs {
     /// Transactional id whose transaction is aborted
     #[arg(required_unless_present = "topic", conflicts_with = "topic")]
     transactional_id: Option<String>,
@@ -81,17 +81,17 @@ pub struct Abort {
 }
 
 /// Runs a subcommand of `ottla txn`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: TxnCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let admin = connect.client().await?.admin();
     match command {
-        Command::List(List { topic: Some(topic) }) => list_open(&topic, &admin, output).await,
-        Command::List(List { topic: None }) => list(&admin, output).await,
-        Command::Describe(args) => describe(&args.transactional_id, &admin, output).await,
-        Command::Abort(args) => abort(args, &admin, output).await,
+        TxnCommand::List(TxnListArgs { topic: Some(topic) }) => list_open(&topic, &admin, output).await,
+        TxnCommand::List(TxnListArgs { topic: None }) => list(&admin, output).await,
+        TxnCommand::Describe(args) => describe(&args.transactional_id, &admin, output).await,
+        TxnCommand::Abort(args) => abort(args, &admin, output).await,
     }
 }
 
-async fn list(admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["TRANSACTIONAL ID", "STATE", "PRODUCER", "COORDINATOR"], &[2, 3]);
     for listing in admin.list_transactions().await? {
         let TransactionListing { transactional_id, state, producer_id, coordinator, .. } = listing;
@@ -110,7 +110,7 @@ async fn list(admin: &Admin, output: Output) -> Result<(), Failure> {
 }
 
 /// Lists the open transactions of a topic, each with its transactional id if a coordinator knows it.
-async fn list_open(topic: &str, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list_open(topic: &str, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["PARTITION", "START OFFSET", "LAST RECORD", "PRODUCER", "TRANSACTIONAL ID"], &[0, 1, 3]);
     for (open, transactional_id) in open_transactions(topic, admin).await? {
         let OpenTransaction { partition, start_offset, last_write, producer_id, .. } = open;
@@ -137,7 +137,7 @@ async fn list_open(topic: &str, admin: &Admin, output: Output) -> Result<(), Fai
 }
 
 /// Returns the open transactions of a topic, each with its transactional id. Those without one are hanging.
-async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransaction, Option<String>)>, Failure> {
+async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransaction, Option<String>)>, CommandError> {
     let topic = admin.describe_topics(&[topic]).await?.remove(0).1?;
     let before = admin.open_transactions(&topic).await?;
     let ids = admin.list_transactions().await?;
@@ -161,7 +161,7 @@ async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransa
     Ok(found)
 }
 
-async fn describe(transactional_id: &str, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn describe(transactional_id: &str, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let described = admin.describe_transaction(transactional_id).await?;
     let TransactionDescription {
         state, coordinator, producer_id, producer_epoch, timeout, started, partitions, ..
@@ -193,8 +193,8 @@ async fn describe(transactional_id: &str, admin: &Admin, output: Output) -> Resu
     Ok(output.table(&table)?)
 }
 
-async fn abort(args: Abort, admin: &Admin, output: Output) -> Result<(), Failure> {
-    let Abort { transactional_id, topic, partition, start_offset, yes } = args;
+async fn abort(args: TxnAbortArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let TxnAbortArgs { transactional_id, topic, partition, start_offset, yes } = args;
     match (transactional_id, topic, partition, start_offset) {
         (Some(id), ..) => {
             confirm(yes, &format!("abort the transaction of `{id}` and stop its producer?"), "nothing was aborted")?;
@@ -209,10 +209,10 @@ async fn abort(args: Abort, admin: &Admin, output: Output) -> Result<(), Failure
             let is_it = |open: &OpenTransaction| (open.partition.partition, open.start_offset.0) == place;
             let found = open_transactions(&topic, admin).await?.into_iter().find(|(open, _)| is_it(open));
             match found {
-                None => Err(Failure::failed(format!(
+                None => Err(CommandError::failed(format!(
                     "no open transaction begins at offset {offset} of partition {partition} of topic `{topic}`"
                 ))),
-                Some((_, Some(id))) => Err(Failure::failed(format!(
+                Some((_, Some(id))) => Err(CommandError::failed(format!(
                     "the transaction isn't hanging, it belongs to `{id}`: run `ottla txn abort {id}`"
                 ))),
                 Some((open, None)) => {

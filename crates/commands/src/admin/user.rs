@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use client::{Admin, Mechanism, ScramHash, ScramUser};
 use serde_json::json;
 
-use crate::connection::options::Connect;
+use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
-use crate::failure::{Failure, Kind};
-use crate::output::{Output, table};
+use crate::failure::{CommandError, FailureKind};
+use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -22,10 +22,10 @@ The first user comes with the cluster: `ottla serve --login --as NAME --password
 /// Add, list and remove the users who log in by SCRAM
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Add(Add),
-    List(List),
-    Remove(Remove),
+pub enum UserCommand {
+    Add(UserAddArgs),
+    List(UserListArgs),
+    Remove(UserRemoveArgs),
 }
 
 /// Add a user, or change the password of one
@@ -36,7 +36,7 @@ Examples:
   ottla user add alice --new-password-file password.txt --as admin --password-file admin.txt
 
 The user can log in by SCRAM-SHA-256 and by SCRAM-SHA-512. The brokers get and keep only hashes of the password.")]
-pub struct Add {
+pub struct UserAddArgs {
     /// Name of the user
     name: String,
     /// File whose first line is the password of the new user; `-` is standard input
@@ -50,7 +50,7 @@ pub struct Add {
 Examples:
   ottla user list
   ottla user list --json | jq -r .name")]
-pub struct List {}
+pub struct UserListArgs {}
 
 /// Remove users; connections on which they have logged in stay open
 #[derive(Debug, clap::Args)]
@@ -58,24 +58,24 @@ pub struct List {}
 Examples:
   ottla user remove alice
   ottla user remove alice bob")]
-pub struct Remove {
+pub struct UserRemoveArgs {
     /// Names of the users
     #[arg(required = true)]
     names: Vec<String>,
 }
 
 /// Runs a subcommand of `ottla user`.
-pub async fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(command: UserCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     match command {
-        Command::Add(args) => add(&args, connect, output).await,
-        Command::List(List {}) => list(&connect.client().await?.admin(), output).await,
-        Command::Remove(args) => remove(&args, &connect.client().await?.admin(), output).await,
+        UserCommand::Add(args) => add(&args, connect, output).await,
+        UserCommand::List(UserListArgs {}) => list(&connect.client().await?.admin(), output).await,
+        UserCommand::Remove(args) => remove(&args, &connect.client().await?.admin(), output).await,
     }
 }
 
-async fn add(args: &Add, connect: &Connect, output: Output) -> Result<(), Failure> {
+async fn add(args: &UserAddArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     if args.new_password_file == Path::new("-") && connect.login.reads_stdin() {
-        return Err(Failure::usage(
+        return Err(CommandError::usage(
             "only one password can come from standard input: name a file with --new-password-file",
         ));
     }
@@ -87,7 +87,7 @@ async fn add(args: &Add, connect: &Connect, output: Output) -> Result<(), Failur
     Ok(output.line(&people, &json!({"name": args.name, "mechanisms": mechanisms}))?)
 }
 
-async fn list(admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let users = admin.list_scram_users().await?;
     if output.json {
         for user in &users {
@@ -106,14 +106,14 @@ fn mechanisms(user: &ScramUser) -> Vec<&'static str> {
     user.credentials.iter().map(|credential| credential.mechanism.name()).collect()
 }
 
-async fn remove(args: &Remove, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let users = admin.list_scram_users().await?;
     let find = |name: &String| {
         let user = users.iter().find(|user| user.name == *name);
-        user.ok_or_else(|| Failure::of(Kind::Existence, format!("there is no user `{name}`")))
+        user.ok_or_else(|| CommandError::of(FailureKind::Existence, format!("there is no user `{name}`")))
     };
     // Either all users are removed or none.
-    let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, Failure>>()?;
+    let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, CommandError>>()?;
     let mut seen = HashSet::new();
     // A second removal of the same user would fail.
     named.retain(|user| seen.insert(&user.name));

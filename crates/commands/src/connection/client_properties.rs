@@ -3,12 +3,12 @@
 use std::io::Read;
 use std::path::Path;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::file;
 
 /// The protection of connections that `security.protocol` demands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Protocol {
+pub struct SecurityProtocol {
     /// `true` if connections use TLS.
     pub is_encrypted: bool,
     /// `true` if the client logs in by SASL.
@@ -27,17 +27,17 @@ pub struct ClientProperties {
 
 impl ClientProperties {
     /// Reads the properties from the file `path`, which has Java's `.properties` format.
-    pub fn read(path: &Path) -> Result<ClientProperties, Failure> {
+    pub fn read(path: &Path) -> Result<ClientProperties, CommandError> {
         let (mut file, _) = file::open(path)?;
         let name = path.display().to_string();
         let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(|error| Failure::failed(format!("cannot read {name}: {error}")))?;
+        file.read_to_end(&mut bytes).map_err(|error| CommandError::failed(format!("cannot read {name}: {error}")))?;
         ClientProperties::parse(&name, &bytes)
     }
 
     /// Parses `bytes`, the content of the file `name` in Java's `.properties` format.
-    pub fn parse(name: &str, bytes: &[u8]) -> Result<ClientProperties, Failure> {
-        let pairs = ::config::properties::read(name, bytes).map_err(Failure::usage)?;
+    pub fn parse(name: &str, bytes: &[u8]) -> Result<ClientProperties, CommandError> {
+        let pairs = ::config::properties::read(name, bytes).map_err(CommandError::usage)?;
         Ok(ClientProperties { file: name.to_owned(), pairs })
     }
 
@@ -55,7 +55,7 @@ impl ClientProperties {
     ///
     /// # Errors
     /// The protocol doesn't exist.
-    pub fn protocol(&self) -> Result<Protocol, Failure> {
+    pub fn protocol(&self) -> Result<SecurityProtocol, CommandError> {
         let protocol = self.get("security.protocol").unwrap_or("PLAINTEXT");
         let (is_encrypted, has_sasl) = match protocol.to_ascii_uppercase().as_str() {
             "PLAINTEXT" => (false, false),
@@ -63,13 +63,13 @@ impl ClientProperties {
             "SASL_PLAINTEXT" => (false, true),
             "SASL_SSL" => (true, true),
             _ => {
-                return Err(Failure::usage(format!(
+                return Err(CommandError::usage(format!(
                     "{}: security.protocol={protocol} does not exist; possible are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
                     self.file
                 )));
             }
         };
-        Ok(Protocol { is_encrypted, has_sasl })
+        Ok(SecurityProtocol { is_encrypted, has_sasl })
     }
 }
 

@@ -7,7 +7,7 @@ use client::{Mechanism, Sasl, ScramHash};
 
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::password;
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 
 /// The variable with the password of `--as`.
@@ -16,7 +16,7 @@ const PASSWORD: &str = "OTTLA_PASSWORD";
 /// The options for a login at the brokers.
 #[derive(Debug, Default, clap::Args)]
 #[command(next_help_heading = "Global options")]
-pub struct Login {
+pub struct LoginArgs {
     /// Log in as this user; its password is in --password-file or in the variable OTTLA_PASSWORD
     #[arg(long = "as", id = "as", global = true, value_name = "USER", env = "OTTLA_USER")]
     user: Option<String>,
@@ -31,14 +31,14 @@ pub struct Login {
     token_file: Option<PathBuf>,
 }
 
-impl Login {
+impl LoginArgs {
     /// Returns the login of a command; `None` if it doesn't log in. Without options, the file of `--command-config` decides: `has_sasl`
     /// says that its `security.protocol` has SASL.
-    pub fn sasl(&self, properties: &ClientProperties, has_sasl: bool) -> Result<Option<Sasl>, Failure> {
+    pub fn sasl(&self, properties: &ClientProperties, has_sasl: bool) -> Result<Option<Sasl>, CommandError> {
         const DEFAULT: Mechanism = Mechanism::Scram(ScramHash::Sha512);
         if let Some(file) = &self.token_file {
             return match self.user.is_some() && self.password_file.is_some() {
-                true => Err(Failure::usage("--token-file and --password-file are two logins: choose one")),
+                true => Err(CommandError::usage("--token-file and --password-file are two logins: choose one")),
                 false => Ok(Some(Sasl::token_file(file.clone()))),
             };
         }
@@ -48,20 +48,24 @@ impl Login {
             return Ok(Some(Sasl::with_password(mechanism, user, password)));
         }
         if !has_sasl {
-            return if self.mechanism.is_some() { Err(Failure::usage("--mechanism needs --as")) } else { Ok(None) };
+            return if self.mechanism.is_some() {
+                Err(CommandError::usage("--mechanism needs --as"))
+            } else {
+                Ok(None)
+            };
         }
         let value = |key: &str| match (key, self.mechanism) {
             ("sasl.mechanism", Some(mechanism)) => Some(mechanism.name().to_owned()),
             _ => properties.get(key).map(str::to_owned),
         };
         let read = Sasl::read(value, DEFAULT);
-        read.map(Some).map_err(|error| Failure::usage(format!("{}: {error}", properties.file())))
+        read.map(Some).map_err(|error| CommandError::usage(format!("{}: {error}", properties.file())))
     }
 
     /// Returns the login with which a node logs in at others; `None` without one.
-    pub fn of_node(&self) -> Result<Option<NodeLogin>, Failure> {
+    pub fn of_node(&self) -> Result<Option<NodeLogin>, CommandError> {
         if self.mechanism.is_some() || self.token_file.is_some() {
-            return Err(Failure::usage(
+            return Err(CommandError::usage(
                 "a node logs in by a password: set its mechanism with --set sasl.mechanism.inter.broker.protocol=NAME",
             ));
         }
@@ -73,10 +77,10 @@ impl Login {
         self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")
     }
 
-    fn with_password(&self) -> Result<Option<NodeLogin>, Failure> {
+    fn with_password(&self) -> Result<Option<NodeLogin>, CommandError> {
         let Some(user) = self.user.clone() else {
             return match self.password_file {
-                Some(_) => Err(Failure::usage("--password-file needs --as")),
+                Some(_) => Err(CommandError::usage("--password-file needs --as")),
                 None => Ok(None),
             };
         };
@@ -84,8 +88,9 @@ impl Login {
             Some(file) => Some(password::read(file)?),
             None => password::from_variable(PASSWORD)?,
         };
-        let missing =
-            || Failure::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"));
+        let missing = || {
+            CommandError::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"))
+        };
         Ok(Some(NodeLogin { user, password: password.ok_or_else(missing)? }))
     }
 }

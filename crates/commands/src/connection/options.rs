@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use client::{Client, ClientConfig, Tls};
 
 use crate::connection::client_properties::ClientProperties;
-use crate::connection::login::Login;
-use crate::failure::Failure;
+use crate::connection::login::LoginArgs;
+use crate::failure::CommandError;
 
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
 /// The options for the connection to the cluster. Without `Debug`, because they may have a password.
 #[derive(Default, clap::Args)]
 #[command(next_help_heading = "Global options")]
-pub struct Connect {
+pub struct ConnectionArgs {
     /// Brokers for the first connection: HOST:PORT[,HOST:PORT]; they name all others [default: 127.0.0.1:9092]
     #[arg(short, long, global = true, value_name = "HOST:PORT", env = "OTTLA_BOOTSTRAP")]
     bootstrap: Option<String>,
@@ -33,19 +33,19 @@ pub struct Connect {
     #[arg(long, global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     #[command(flatten)]
-    pub login: Login,
+    pub login: LoginArgs,
 }
 
-impl Connect {
+impl ConnectionArgs {
     /// Connects to the cluster and returns the client.
-    pub async fn client(&self) -> Result<Client, Failure> {
+    pub async fn client(&self) -> Result<Client, CommandError> {
         let client = self.unconnected()?;
         client.admin().describe_cluster().await?;
         Ok(client)
     }
 
     /// Returns a client that has sent no request yet.
-    pub fn unconnected(&self) -> Result<Client, Failure> {
+    pub fn unconnected(&self) -> Result<Client, CommandError> {
         let config = ClientConfig { client_id: "ottla-cli".to_owned(), ..ClientConfig::default() };
         let properties = match &self.command_config {
             Some(file) => ClientProperties::read(file)?,
@@ -57,15 +57,15 @@ impl Connect {
         let login = self.login.sasl(&properties, protocol.has_sasl)?;
         let is_encrypted = self.tls || self.ca.is_some() || self.cert.is_some() || protocol.is_encrypted;
         let tls = if is_encrypted { Some(self.encryption(&properties)?) } else { None };
-        Client::unconnected(bootstrap, config, login, tls).map_err(Failure::usage)
+        Client::unconnected(bootstrap, config, login, tls).map_err(CommandError::usage)
     }
 
     /// Reads the TLS settings of the options and of the file of `--command-config`.
-    fn encryption(&self, properties: &ClientProperties) -> Result<Tls, Failure> {
+    fn encryption(&self, properties: &ClientProperties) -> Result<Tls, CommandError> {
         Tls::read(|key| self.tls_setting(key, properties)).map_err(|error| {
             let hint = "the variable OTTLA_CERT_PASSWORD sets the password of the --cert file";
             let has_hint = error.is_missing_password() && self.cert.is_some();
-            Failure::failed(error).with_hint(has_hint.then_some(hint))
+            CommandError::failed(error).with_hint(has_hint.then_some(hint))
         })
     }
 
@@ -109,15 +109,19 @@ mod tests {
         let text = b"ssl.truststore.location=old.jks\nssl.truststore.password=x\nssl.keystore.location=old.p12\n\
                      ssl.keystore.password=y\nssl.enabled.protocols=TLSv1.3";
         let properties = ClientProperties::parse("f", text).unwrap();
-        let setting = |connect: &Connect, key| connect.tls_setting(key, &properties);
-        let file_only = Connect::default();
+        let setting = |connect: &ConnectionArgs, key| connect.tls_setting(key, &properties);
+        let file_only = ConnectionArgs::default();
         assert_eq!(setting(&file_only, "ssl.truststore.location").as_deref(), Some("old.jks"));
         assert_eq!(setting(&file_only, "ssl.keystore.password").as_deref(), Some("y"));
-        let ca = Connect { ca: Some("ca.pem".into()), ..Connect::default() };
+        let ca = ConnectionArgs { ca: Some("ca.pem".into()), ..ConnectionArgs::default() };
         assert_eq!(setting(&ca, "ssl.truststore.location").as_deref(), Some("ca.pem"));
         assert_eq!(setting(&ca, "ssl.truststore.password"), None);
         assert_eq!(setting(&ca, "ssl.keystore.password").as_deref(), Some("y"));
-        let cert = Connect { cert: Some("new.p12".into()), cert_password: Some("z".into()), ..Connect::default() };
+        let cert = ConnectionArgs {
+            cert: Some("new.p12".into()),
+            cert_password: Some("z".into()),
+            ..ConnectionArgs::default()
+        };
         assert_eq!(setting(&cert, "ssl.keystore.location").as_deref(), Some("new.p12"));
         assert_eq!(setting(&cert, "ssl.keystore.password").as_deref(), Some("z"));
         assert_eq!(setting(&cert, "ssl.enabled.protocols").as_deref(), Some("TLSv1.3"));

@@ -5,16 +5,17 @@ use std::path::Path;
 
 use client::Password;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::file;
 
 /// The longest password, in bytes.
 const LEN_MAX: u64 = 64 * 1024;
 
 /// Reads a password from the first line of a file, or from that of stdin if `path` is `-`.
-pub fn read(path: &Path) -> Result<Password, Failure> {
+pub fn read(path: &Path) -> Result<Password, CommandError> {
     let mut line = String::new();
-    let cannot = |error: io::Error| Failure::failed(format!("cannot read the password in {}: {error}", path.display()));
+    let cannot =
+        |error: io::Error| CommandError::failed(format!("cannot read the password in {}: {error}", path.display()));
     let read = match path.as_os_str() == "-" {
         true => io::Read::take(io::stdin().lock(), LEN_MAX).read_line(&mut line),
         false => BufReader::new(io::Read::take(file::open(path)?.0, LEN_MAX)).read_line(&mut line),
@@ -23,18 +24,18 @@ pub fn read(path: &Path) -> Result<Password, Failure> {
     let password = line.trim_end_matches(['\r', '\n']);
     match password.is_empty() {
         true if path.as_os_str() == "-" => {
-            Err(Failure::usage("standard input has no password: write it into the first line"))
+            Err(CommandError::usage("standard input has no password: write it into the first line"))
         }
-        true => Err(Failure::failed(format!("{} has no password in its first line", path.display()))),
+        true => Err(CommandError::failed(format!("{} has no password in its first line", path.display()))),
         false => Ok(checked(password, &path.display().to_string())),
     }
 }
 
 /// Returns the password in the environment variable `name`; `None` if it isn't set.
-pub fn from_variable(name: &str) -> Result<Option<Password>, Failure> {
+pub fn from_variable(name: &str) -> Result<Option<Password>, CommandError> {
     match std::env::var(name) {
         Ok(password) if !password.is_empty() => Ok(Some(checked(&password, name))),
-        Err(std::env::VarError::NotUnicode(_)) => Err(Failure::usage(format!("the variable {name} is not UTF-8"))),
+        Err(std::env::VarError::NotUnicode(_)) => Err(CommandError::usage(format!("the variable {name} is not UTF-8"))),
         _ => Ok(None),
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 
 use clap_complete::Shell;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -15,13 +15,13 @@ Examples:
 /// Write a script that completes commands and options in a shell
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct CompletionsArgs {
     /// Shell for which to write the script
     shell: Shell,
 }
 
 /// Writes the completion script for the shell in `args` to stdout. `command` describes all commands and options.
-pub fn run(args: &Args, mut command: clap::Command) -> Result<(), Failure> {
+pub fn run(args: &CompletionsArgs, mut command: clap::Command) -> Result<(), CommandError> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut command, "ottla", &mut script);
     Ok(io::Write::write_all(&mut io::stdout(), &script)?)

@@ -2,11 +2,11 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 
 /// Asks the user `question`, and fails with the message `otherwise` unless the answer is yes. With `--yes`, or if stdin isn't a
 /// terminal, returns `Ok` without a question.
-pub fn confirm(yes: bool, question: &str, otherwise: &str) -> Result<(), Failure> {
+pub fn confirm(yes: bool, question: &str, otherwise: &str) -> Result<(), CommandError> {
     if yes || !io::stdin().is_terminal() {
         return Ok(());
     }
@@ -17,6 +17,6 @@ pub fn confirm(yes: bool, question: &str, otherwise: &str) -> Result<(), Failure
     io::stdin().lock().read_line(&mut answer)?;
     match answer.trim() {
         "y" | "Y" | "yes" => Ok(()),
-        _ => Err(Failure::failed(otherwise)),
+        _ => Err(CommandError::failed(otherwise)),
     }
 }

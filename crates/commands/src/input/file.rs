@@ -3,12 +3,12 @@
 use std::io::Read;
 use std::path::Path;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 
 /// Opens a file for reading. Returns it with its length in bytes.
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "reads a file that the user chose")]
-pub fn open(path: &Path) -> Result<(impl Read + Send + use<>, u64), Failure> {
-    let cannot = |error| Failure::failed(format!("cannot read {}: {error}", path.display()));
+pub fn open(path: &Path) -> Result<(impl Read + Send + use<>, u64), CommandError> {
+    let cannot = |error| CommandError::failed(format!("cannot read {}: {error}", path.display()));
     let file = std::fs::File::open(path).map_err(cannot)?;
     let metadata = file.metadata().map_err(cannot)?;
     if metadata.is_dir() {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 /// The control characters that stay as they are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Keep {
+pub enum KeptControlChars {
     /// No control character stays, so the text is one field of one line.
     Nothing,
     /// Line feeds and tabs stay.
@@ -13,8 +13,8 @@ pub enum Keep {
 }
 
 /// Returns `bytes` as text, with escapes such as `\n` and `\u{1b}` for control characters, and `\xff` for bytes that aren't UTF-8.
-pub fn escaped(bytes: &[u8], keep: Keep) -> Cow<'_, str> {
-    let is_safe = |one: char| !is_control(one) || keep == Keep::Layout && matches!(one, '\n' | '\t');
+pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
+    let is_safe = |one: char| !is_control(one) || keep == KeptControlChars::Layout && matches!(one, '\n' | '\t');
     if let Some(text) = std::str::from_utf8(bytes).ok().filter(|text| text.chars().all(is_safe)) {
         return Cow::Borrowed(text);
     }
@@ -40,9 +40,9 @@ mod tests {
     #[test]
     fn only_control_characters_and_invalid_bytes_change() {
         let text = "\"größe\" \\ 日本";
-        assert_eq!(escaped(text.as_bytes(), Keep::Nothing), text);
+        assert_eq!(escaped(text.as_bytes(), KeptControlChars::Nothing), text);
         let hostile = ["a\x1b[2J\r\n\t\u{9b}\u{202e}".as_bytes(), b"\x9bz"].concat();
-        assert_eq!(escaped(&hostile, Keep::Nothing), r"a\u{1b}[2J\r\n\t\u{9b}\u{202e}\x9bz");
-        assert_eq!(escaped(b"a\r\n\tb", Keep::Layout), "a\\r\n\tb");
+        assert_eq!(escaped(&hostile, KeptControlChars::Nothing), r"a\u{1b}[2J\r\n\t\u{9b}\u{202e}\x9bz");
+        assert_eq!(escaped(b"a\r\n\tb", KeptControlChars::Layout), "a\\r\n\tb");
     }
 }

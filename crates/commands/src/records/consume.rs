@@ -11,14 +11,14 @@ use client::{
     TopicPartition,
 };
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
-use crate::output::Output;
-pub use args::Args;
-use args::ReadFrom;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
+use crate::output::OutputFormat;
+pub use args::ConsumeArgs;
+use args::StartPosition;
 
 /// Prints records of the topics until the end of the partitions, the largest number of records, or Ctrl-C.
-pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let formatter = args.formatter(output);
     let mut partitions: Vec<PartitionIndex> = args.partition.iter().copied().map(PartitionIndex).collect();
     partitions.sort_unstable();
@@ -33,8 +33,8 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     let partitions = (!partitions.is_empty()).then_some(&*partitions);
     for topic in &args.topics {
         match args.from {
-            ReadFrom::At(start) => consumer.assign(topic, partitions, start).await?,
-            ReadFrom::Last(count) => {
+            StartPosition::At(start) => consumer.assign(topic, partitions, start).await?,
+            StartPosition::Last(count) => {
                 for (partition, start) in last_records(&client.admin(), topic, partitions, count, isolation).await? {
                     consumer.assign(topic, Some(&[partition]), Start::Offset(start)).await?;
                 }
@@ -65,7 +65,7 @@ async fn last_records(
     partitions: Option<&[PartitionIndex]>,
     count: i64,
     isolation: Isolation,
-) -> Result<Vec<(PartitionIndex, Offset)>, Failure> {
+) -> Result<Vec<(PartitionIndex, Offset)>, CommandError> {
     let mut all = Vec::new();
     for (_, described) in admin.describe_topics(&[topic]).await? {
         all.extend(described?.partitions.iter().map(|partition| partition.index));

@@ -13,15 +13,15 @@ use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRe
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
-use crate::input::signals::{Caught, Signals};
-use crate::output::Output;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
+use crate::input::signals::{SignalListener, StopSignal};
+use crate::output::OutputFormat;
 use crate::output::formatting::{plural, size};
-pub use args::Args;
-use delivery_counts::{Line, Tally};
-use input_lines::Input;
-use progress::Progress;
+pub use args::ProduceArgs;
+use delivery_counts::{DeliveryCounts, SentLine};
+use input_lines::InputLines;
+use progress::ProduceProgress;
 
 /// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
 const UNDELIVERED_MAX: usize = 1 << 17;
@@ -29,8 +29,8 @@ const UNDELIVERED_MAX: usize = 1 << 17;
 const GRACE: Duration = Duration::from_secs(5);
 
 /// Produces a record for each line until the input ends, a signal arrives, or a line can't be delivered.
-pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
-    let input = Input::open(args.file.as_deref(), args.raw_lines)?;
+pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    let input = InputLines::open(args.file.as_deref(), args.raw_lines)?;
     let client = connect.client().await?;
     let timeout = Duration::from_secs(args.delivery_timeout);
     let producer = client.producer(ProducerConfig {
@@ -46,15 +46,15 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     });
     check_partition(&args, &client.admin()).await?;
     // Before this line, a signal ends the process, and no line was sent.
-    let mut signals = Signals::listen()?;
-    let progress = Progress::start(input.len(), output.json);
+    let mut signals = SignalListener::listen()?;
+    let progress = ProduceProgress::start(input.len(), output.json);
     let (sent, received) = mpsc::channel(UNDELIVERED_MAX);
     let stop = Arc::new(Notify::new());
     let stop_at_failure = (!args.keep_going).then(|| stop.clone());
-    let tally = Tally::new(&args, client.admin(), progress.clone(), stop_at_failure);
+    let counts = DeliveryCounts::new(&args, client.admin(), progress.clone(), stop_at_failure);
     // Another task waits for the acknowledgements, so that lines are sent without waiting for them.
-    let counting = tokio::spawn(tally.count(received));
-    let sending = Sending { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
+    let counting = tokio::spawn(counts.count(received));
+    let sending = LineSender { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
     // Biased, so that no further line is sent after a signal or a failure.
     let (signal, read) = tokio::select! {
         biased;
@@ -64,25 +64,25 @@ pub async fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Fa
     };
     let signal = finish(&producer, &mut signals, signal).await;
     // Ends when all sent lines have a result: the channel was closed with `sending`.
-    let tally = counting.await.map_err(Failure::failed)?;
+    let counts = counting.await.map_err(CommandError::failed)?;
     progress.end();
-    print_totals(&tally, &progress, signal, output)?;
+    print_totals(&counts, &progress, signal, output)?;
     match read {
         // The reason why reading stopped comes first. The user also needs to know where to continue.
-        Err(failure) if tally.has_lines() => {
-            Err(Failure::of(failure.kind(), format!("{failure}; {}", tally.summary(true))))
+        Err(failure) if counts.has_lines() => {
+            Err(CommandError::of(failure.kind(), format!("{failure}; {}", counts.summary(true))))
         }
         Err(failure) => Err(failure),
-        Ok(()) => tally.verdict(signal),
+        Ok(()) => counts.verdict(signal),
     }
 }
 
 /// Waits for the acknowledgements of all lines, after a signal for at most [`GRACE`]. Returns the signal, if one has arrived.
-async fn finish(producer: &Producer, signals: &mut Signals, signal: Option<Caught>) -> Option<Caught> {
+async fn finish(producer: &Producer, signals: &mut SignalListener, signal: Option<StopSignal>) -> Option<StopSignal> {
     let signal = match signal {
         Some(signal) => Some(signal),
         None => tokio::select! {
-            // The tally reports the failures.
+            // The counting task reports the failures.
             _ = producer.flush() => None,
             signal = signals.caught() => Some(signal),
         },
@@ -94,7 +94,7 @@ async fn finish(producer: &Producer, signals: &mut Signals, signal: Option<Caugh
 }
 
 /// Refuses the partition of `--partition` if the topic doesn't have it, because the producer would wait until it is added.
-async fn check_partition(args: &Args, admin: &Admin) -> Result<(), Failure> {
+async fn check_partition(args: &ProduceArgs, admin: &Admin) -> Result<(), CommandError> {
     let Some(partition) = args.partition.map(PartitionIndex) else { return Ok(()) };
     for (name, topic) in admin.describe_topics(&[&args.topic]).await? {
         // The first record may create a missing topic.
@@ -110,13 +110,18 @@ async fn check_partition(args: &Args, admin: &Admin) -> Result<(), Failure> {
 
 /// Prints the number of stored records. After a failure or a signal, only `--json` still prints it, because the error message has
 /// it for people.
-fn print_totals(tally: &Tally, progress: &Progress, signal: Option<Caught>, output: Output) -> Result<(), Failure> {
+fn print_totals(
+    counts: &DeliveryCounts,
+    progress: &ProduceProgress,
+    signal: Option<StopSignal>,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let seconds = progress.seconds();
     if output.json {
-        let (records, bytes, failed) = (tally.stored, tally.stored_bytes, tally.failed);
+        let (records, bytes, failed) = (counts.stored, counts.stored_bytes, counts.failed);
         output.line("", &json!({"records": records, "bytes": bytes, "seconds": seconds, "failed": failed}))?;
-    } else if signal.is_none() && tally.failed == 0 {
-        let (records, bytes) = (plural(tally.stored, "record"), size(tally.stored_bytes));
+    } else if signal.is_none() && counts.failed == 0 {
+        let (records, bytes) = (plural(counts.stored, "record"), size(counts.stored_bytes));
         // A closed stderr must not fail the command.
         let _ = writeln!(io::stderr(), "{records}, {bytes} in {seconds:.2} s");
     }
@@ -124,20 +129,20 @@ fn print_totals(tally: &Tally, progress: &Progress, signal: Option<Caught>, outp
 }
 
 /// The state of the task that reads the input of `ottla produce` and gives each line to the producer.
-struct Sending<'a> {
-    args: &'a Args,
+struct LineSender<'a> {
+    args: &'a ProduceArgs,
     producer: &'a Producer,
-    progress: &'a Progress,
-    sent: mpsc::Sender<Line>,
+    progress: &'a ProduceProgress,
+    sent: mpsc::Sender<SentLine>,
     /// The number of bytes of the input that were read, which the progress bar shows.
     read: u64,
     /// The number of lines that were read, which is also the number of the latest line in error messages.
     lines: u64,
 }
 
-impl Sending<'_> {
-    /// Sends all lines of the input. Can be cancelled at any time, because the tally has every line that was sent.
-    async fn all(mut self, mut input: Input) -> Result<(), Failure> {
+impl LineSender<'_> {
+    /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was sent.
+    async fn all(mut self, mut input: InputLines) -> Result<(), CommandError> {
         let headers: Vec<Header<'_>> = self
             .args
             .header
@@ -159,14 +164,14 @@ impl Sending<'_> {
     }
 
     /// Gives a line to the producer. Returns `false` if it is known already that the line can't be delivered.
-    async fn send(&mut self, line: &[u8], headers: &[Header<'_>]) -> Result<bool, Failure> {
+    async fn send(&mut self, line: &[u8], headers: &[Header<'_>]) -> Result<bool, CommandError> {
         // Such a line can't be a record, and editors leave one at the end of a file.
         if line.is_empty() && self.args.has_keys() {
             self.lines += 1;
             return Ok(true);
         }
-        // The tally receives lines as long as this task sends them.
-        let slot = self.sent.reserve().await.map_err(Failure::failed)?;
+        // The counting task receives lines as long as this task sends them.
+        let slot = self.sent.reserve().await.map_err(CommandError::failed)?;
         // The slot is reserved before the send, so that no cancellation comes between a taken record and its count.
         let delivery = match self.args.split(line) {
             Some((key, value)) => {
@@ -175,20 +180,20 @@ impl Sending<'_> {
                 match self.producer.send(record).await {
                     // The topic isn't available, so no other line can be sent either.
                     Err(error @ SendError::Request(_)) => return Err(error.into()),
-                    sent => sent.map_err(Failure::from),
+                    sent => sent.map_err(CommandError::from),
                 }
             }
             None => Err(self.no_separator()),
         };
         self.lines += 1;
         let is_sent = delivery.is_ok();
-        slot.send(Line { number: self.lines, len: line.len(), delivery });
+        slot.send(SentLine { number: self.lines, len: line.len(), delivery });
         Ok(is_sent)
     }
 
-    fn no_separator(&self) -> Failure {
+    fn no_separator(&self) -> CommandError {
         let separator = self.args.key_separator.as_deref().unwrap_or(":");
         let hint = if separator == r"\t" { r"; in a shell, $'\t' is a tab" } else { "" };
-        Failure::failed(format!("no `{separator}` between key and value{hint}"))
+        CommandError::failed(format!("no `{separator}` between key and value{hint}"))
     }
 }

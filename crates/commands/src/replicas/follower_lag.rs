@@ -11,22 +11,22 @@ const SHOWN_FROM: Duration = Duration::from_secs(1);
 
 /// The lag of one follower, or the sum of several.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Behind {
+pub struct FollowerLag {
     /// The number of records that the followers lack.
     pub records: u64,
     /// The longest time since one of them had all records; `None` if that is unknown.
     pub time: Option<Duration>,
 }
 
-impl Behind {
+impl FollowerLag {
     /// Returns the lag of a follower; `None` if it has not fetched from its present leader.
-    pub fn of(follower: &Follower) -> Option<Behind> {
-        follower.lag.map(|records| Behind { records, time: follower.behind })
+    pub fn of(follower: &Follower) -> Option<FollowerLag> {
+        follower.lag.map(|records| FollowerLag { records, time: follower.behind })
     }
 
     /// Returns the sum of two lags.
-    pub fn and(self, other: Behind) -> Behind {
-        Behind { records: self.records + other.records, time: self.time.max(other.time) }
+    pub fn and(self, other: FollowerLag) -> FollowerLag {
+        FollowerLag { records: self.records + other.records, time: self.time.max(other.time) }
     }
 
     /// Returns whether records are missing that the leader has had for a while.
@@ -47,10 +47,10 @@ mod tests {
 
     #[test]
     fn a_follower_counts_as_behind_after_a_second() {
-        let behind = |records, ms| Behind { records, time: Some(Duration::from_millis(ms)) };
+        let behind = |records, ms| FollowerLag { records, time: Some(Duration::from_millis(ms)) };
         assert!(!behind(1204, 999).is_shown() && behind(1204, 1000).is_shown());
         assert!(!behind(0, 5000).is_shown());
-        assert!(Behind { records: 1, time: None }.is_shown(), "it never had all records");
+        assert!(FollowerLag { records: 1, time: None }.is_shown(), "it never had all records");
         assert_eq!(behind(1204, 12_500).and(behind(1, 9_000)).text(), "1,205 records, 12 s");
     }
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::plural;
 
 /// Returns whether the cluster leaves the replicas that a move adds out of the count.
@@ -26,7 +26,7 @@ pub async fn exempt_replicas(admin: &Admin) -> HashMap<TopicPartition, usize> {
 }
 
 /// Returns `min.insync.replicas` of each of the topics `names` whose configs the client may read.
-pub async fn configured(names: &[&str], admin: &Admin) -> Result<HashMap<String, usize>, Failure> {
+pub async fn configured(names: &[&str], admin: &Admin) -> Result<HashMap<String, usize>, CommandError> {
     let configs = admin.describe_topic_configs(names).await?.into_iter();
     let set = configs.filter_map(|(name, configs)| {
         let config = configs.ok()?.into_iter().find(|config| config.key == "min.insync.replicas")?;

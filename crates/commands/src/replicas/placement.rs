@@ -9,7 +9,7 @@ pub const CORDONED: &str = "cordoned.log.dirs";
 
 /// The brokers that may get replicas, with the number that each one has.
 #[derive(Debug)]
-pub struct Placement {
+pub struct ReplicaPlacer {
     candidates: Vec<(BrokerId, usize)>,
     racks: HashMap<BrokerId, String>,
     /// The brokers that get no replicas because they are fenced.
@@ -18,25 +18,25 @@ pub struct Placement {
     cordoned: Vec<BrokerId>,
 }
 
-impl Placement {
+impl ReplicaPlacer {
     /// Asks the cluster for its brokers and their replicas. Only running brokers that are not drained may get more.
-    pub async fn load(admin: &Admin) -> Result<Placement, RequestError> {
+    pub async fn load(admin: &Admin) -> Result<ReplicaPlacer, RequestError> {
         let (brokers, mut cordoned) = (admin.list_registered_brokers().await?, Vec::new());
         for id in brokers.iter().filter(|registered| !registered.is_fenced).map(|registered| registered.broker.id) {
             if cordoned_dirs(id, admin).await.as_deref() == Some("*") {
                 cordoned.push(id);
             }
         }
-        Ok(Placement::new(&brokers, cordoned, &admin.list_topics().await?))
+        Ok(ReplicaPlacer::new(&brokers, cordoned, &admin.list_topics().await?))
     }
 
     /// Counts the replicas of `topics` on each broker. Fenced and `cordoned` brokers get no more.
-    fn new(brokers: &[RegisteredBroker], cordoned: Vec<BrokerId>, topics: &[Topic]) -> Placement {
+    fn new(brokers: &[RegisteredBroker], cordoned: Vec<BrokerId>, topics: &[Topic]) -> ReplicaPlacer {
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         let count = |id: BrokerId| partitions().filter(|partition| partition.replicas.contains(&id)).count();
         let running = brokers.iter().filter(|registered| !registered.is_fenced).map(|registered| registered.broker.id);
         let rack = |registered: &RegisteredBroker| Some((registered.broker.id, registered.broker.rack.clone()?));
-        Placement {
+        ReplicaPlacer {
             candidates: running.filter(|id| !cordoned.contains(id)).map(|id| (id, count(id))).collect(),
             down: brokers.iter().filter(|one| one.is_fenced).map(|one| one.broker.id).collect(),
             cordoned,
@@ -131,9 +131,9 @@ mod tests {
     }
 
     /// Returns a placement on brokers with these numbers of replicas and racks. Their ids count from 1.
-    fn placement(brokers: &[(usize, &str)]) -> Placement {
+    fn placement(brokers: &[(usize, &str)]) -> ReplicaPlacer {
         let with_id = || (1..).map(BrokerId).zip(brokers);
-        Placement {
+        ReplicaPlacer {
             down: Vec::new(),
             cordoned: Vec::new(),
             candidates: with_id().map(|(id, (replicas, _))| (id, *replicas)).collect(),
@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn the_leader_and_replicas_in_sync_stay_when_the_number_shrinks() {
         let mut placement = placement(&[(9, ""), (5, ""), (3, ""), (4, "")]);
-        let resized = |placement: &mut Placement, isr: &[i32], count| {
+        let resized = |placement: &mut ReplicaPlacer, isr: &[i32], count| {
             placement.resized(&partition(1, &[2, 1, 3, 4], isr), count).unwrap()
         };
         assert_eq!(resized(&mut placement, &[1, 2, 4], 3), ids(&[2, 1, 4]));

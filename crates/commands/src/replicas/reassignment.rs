@@ -9,7 +9,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde_json::{Value, json};
 use tokio::time::{Instant, interval, sleep};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{duration, plural, size};
 
 /// The largest number of partitions in one request to move replicas.
@@ -23,28 +23,28 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// The bytes that a new replica has, and those that it will have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Copied {
+struct CopyProgress {
     done: u64,
     all: u64,
 }
 
 /// The new replicas that are copied, by partition and broker.
-type Copies = BTreeMap<(TopicPartition, BrokerId), Copied>;
+type CopyProgressByReplica = BTreeMap<(TopicPartition, BrokerId), CopyProgress>;
 
 /// The moves that were in progress at the first look or later.
 #[derive(Debug, Default)]
-pub struct Moves {
+pub struct ReassignmentProgress {
     /// The partitions that were moving at the last look.
     moving: BTreeSet<TopicPartition>,
-    copies: Copies,
+    copies: CopyProgressByReplica,
     /// The latest looks: their times, and the number of bytes that were copied then.
     looks: VecDeque<(Duration, u64)>,
 }
 
-impl Moves {
+impl ReassignmentProgress {
     /// Asks the cluster for all moves twice within a second, so that their rate is known. Returns `None` if there are none.
-    pub async fn in_progress(admin: &Admin) -> Result<Option<Moves>, RequestError> {
-        let (mut moves, begun) = (Moves::default(), Instant::now());
+    pub async fn in_progress(admin: &Admin) -> Result<Option<ReassignmentProgress>, RequestError> {
+        let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
         moves.look(admin, begun).await?;
         if moves.moving.is_empty() {
             return Ok(None);
@@ -68,7 +68,7 @@ impl Moves {
     }
 
     /// Stores what a look has found. New replicas that are no longer listed are complete.
-    fn note(&mut self, now: Duration, moving: BTreeSet<TopicPartition>, found: Copies) {
+    fn note(&mut self, now: Duration, moving: BTreeSet<TopicPartition>, found: CopyProgressByReplica) {
         for (replica, copied) in &mut self.copies {
             if !found.contains_key(replica) {
                 copied.done = copied.all;
@@ -83,9 +83,12 @@ impl Moves {
         }
     }
 
-    fn total(&self) -> Copied {
-        let add = |sum: Copied, copied: &Copied| Copied { done: sum.done + copied.done, all: sum.all + copied.all };
-        self.copies.values().fold(Copied { done: 0, all: 0 }, add)
+    fn total(&self) -> CopyProgress {
+        let add = |sum: CopyProgress, copied: &CopyProgress| CopyProgress {
+            done: sum.done + copied.done,
+            all: sum.all + copied.all,
+        };
+        self.copies.values().fold(CopyProgress { done: 0, all: 0 }, add)
     }
 
     /// Returns the number of bytes that are copied each second; `None` before the second look.
@@ -97,14 +100,14 @@ impl Moves {
 
     /// Returns the time until everything is copied at the present rate; `None` if nothing is being copied.
     fn time_left(&self) -> Option<Duration> {
-        let Copied { done, all } = self.total();
+        let CopyProgress { done, all } = self.total();
         let rate = self.bytes_per_second().filter(|rate| *rate > 0)?;
         Some(Duration::from_secs((all - done).div_ceil(rate)))
     }
 
     /// Describes the progress for people.
     pub fn text(&self) -> String {
-        let Copied { done, all } = self.total();
+        let CopyProgress { done, all } = self.total();
         let rate = self.bytes_per_second().map(|rate| format!(", {} per second", size(rate))).unwrap_or_default();
         let left = self.time_left().map(|left| format!(", about {} left", duration(left))).unwrap_or_default();
         let moving = plural(self.moving.len() as u64, "moving partition");
@@ -113,7 +116,7 @@ impl Moves {
 
     /// Describes the progress for scripts.
     pub fn json(&self) -> Value {
-        let Copied { done, all } = self.total();
+        let CopyProgress { done, all } = self.total();
         json!({
             "partitions": self.moving.len(),
             "copied": done,
@@ -125,14 +128,14 @@ impl Moves {
 }
 
 /// Returns the sizes of the replicas that brokers are getting. A new replica will be as large as the largest complete one.
-fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId), Replica>) -> Copies {
-    let mut copies = Copies::new();
+fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId), Replica>) -> CopyProgressByReplica {
+    let mut copies = CopyProgressByReplica::new();
     for found in moving {
         let bytes = |broker: BrokerId| replicas.get(&(found.partition.clone(), broker)).map_or(0, |one| one.size_bytes);
         let complete = found.replicas.iter().filter(|broker| !found.adding.contains(broker));
         let all = complete.map(|&broker| bytes(broker)).max().unwrap_or(0);
         copies.extend(found.adding.iter().map(|&broker| {
-            let copied = Copied { done: bytes(broker).min(all), all };
+            let copied = CopyProgress { done: bytes(broker).min(all), all };
             ((found.partition.clone(), broker), copied)
         }));
     }
@@ -140,13 +143,13 @@ fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId
 }
 
 /// Starts to move partitions to other brokers. If the cluster refuses one of the moves, cancels those that have begun.
-pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -> Result<(), Failure> {
+pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -> Result<(), CommandError> {
     let (mut begun, mut refused) = (Vec::new(), Vec::new());
     for targets in targets.chunks(REQUEST_MAX) {
         for (partition, outcome) in admin.reassign(targets).await? {
             match outcome {
                 Ok(()) => begun.push(partition),
-                Err(refusal) => refused.push(Failure::from(refusal)),
+                Err(refusal) => refused.push(CommandError::from(refusal)),
             }
         }
         if !refused.is_empty() {
@@ -157,12 +160,12 @@ pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -
             break;
         }
     }
-    Failure::of_all(refused)
+    CommandError::of_all(refused)
 }
 
 /// Waits until none of these partitions is moving any more. Shows the progress if stderr is a terminal and `json` is false.
-pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> Result<(), Failure> {
-    let (mut moves, begun) = (Moves::default(), Instant::now());
+pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> Result<(), CommandError> {
+    let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
     let (mut timer, mut answered) = (interval(LOOK_EVERY), begun);
     let bar = if !json && io::stderr().is_terminal() { bar() } else { ProgressBar::hidden() };
     loop {
@@ -176,7 +179,7 @@ pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> R
             bar.finish_and_clear();
             return Ok(());
         }
-        let Copied { done, all } = moves.total();
+        let CopyProgress { done, all } = moves.total();
         bar.set_length(all);
         bar.set_position(done);
         bar.set_message(moves.text());
@@ -201,16 +204,16 @@ mod tests {
     }
 
     /// Notes a look after `seconds` at which each of `found`, a partition with its copied MiB of 100, was moving to broker 2.
-    fn look(moves: &mut Moves, seconds: u64, found: &[(i32, u64)]) {
+    fn look(moves: &mut ReassignmentProgress, seconds: u64, found: &[(i32, u64)]) {
         let moving = found.iter().map(|(index, _)| partition(*index)).collect();
-        let copied = |done: u64| Copied { done: done * MIB, all: 100 * MIB };
+        let copied = |done: u64| CopyProgress { done: done * MIB, all: 100 * MIB };
         let found = found.iter().map(|(index, done)| ((partition(*index), BrokerId(2)), copied(*done))).collect();
         moves.note(Duration::from_secs(seconds), moving, found);
     }
 
     #[test]
     fn the_rest_is_expected_to_take_as_long_as_the_last_seconds_say() {
-        let mut moves = Moves::default();
+        let mut moves = ReassignmentProgress::default();
         look(&mut moves, 0, &[(0, 10), (1, 0)]);
         assert_eq!(moves.text(), "2 moving partitions: 10.0 MiB of 200.0 MiB copied");
         look(&mut moves, 2, &[(0, 60), (1, 10)]);

@@ -6,10 +6,10 @@ use host::{Clock, Disk};
 use serde_json::json;
 use tls::{Authority, Certificate, ClientCertificate, Name, Server};
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
-use crate::output::Output;
+use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 
 const EXAMPLES: &str = "\
@@ -24,11 +24,11 @@ Examples:
 /// Make certificates for clients and new nodes of `ottla serve --tls`, and show those of the server
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Client(Client),
-    Node(Node),
-    Show(Show),
-    Authority(NewAuthority),
+pub enum CertCommand {
+    Client(ClientCertArgs),
+    Node(NodeCertArgs),
+    Show(CertShowArgs),
+    Authority(NewAuthorityArgs),
 }
 
 /// Make a certificate for a client
@@ -40,7 +40,7 @@ Examples:
 
 The file NAME.pem is written into the current directory. It has the private key, so only its owner can read it.
 To the broker, the client is User:CN=NAME. The name ottla is that of the nodes.")]
-pub struct Client {
+pub struct ClientCertArgs {
     /// Name of the client: letters, digits, and - _ . @
     #[arg(value_name = "NAME", value_parser = client_name)]
     name: String,
@@ -48,7 +48,7 @@ pub struct Client {
     #[arg(long, value_name = "COUNT", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
     #[command(flatten)]
-    data: Data,
+    data: DataDirArg,
 }
 
 /// Invite a new node: make a file with which it gets its certificate from this authority
@@ -60,12 +60,12 @@ Examples:
 
 Run it on the machine that has the authority. The file node.pem is written into the current directory. Whoever has it can
 make itself a node of the cluster until it ends, so only its owner can read it. Several nodes can use the same file.")]
-pub struct Node {
+pub struct NodeCertArgs {
     /// Number of days within which the node must start for the first time
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=365))]
     days: u32,
     #[command(flatten)]
-    data: Data,
+    data: DataDirArg,
 }
 
 /// Show the certificates of the authority and of the server: their names, ends and fingerprints
@@ -74,9 +74,9 @@ pub struct Node {
 Examples:
   ottla cert show
   ottla cert show --data /var/lib/ottla --json | jq -r .fingerprint")]
-pub struct Show {
+pub struct CertShowArgs {
     #[command(flatten)]
-    data: Data,
+    data: DataDirArg,
 }
 
 /// Make a new authority, for a cluster that has lost the key of its old one
@@ -87,7 +87,7 @@ Examples:
 
 The files ca.pem and ca-key.pem are written into DIR/tls. Stop all nodes, copy both files into the folder tls of each, and
 start them again. All clients need the new ca.pem, and new certificates if they have any.")]
-pub struct NewAuthority {
+pub struct NewAuthorityArgs {
     /// Directory for the authority; it must not have one yet
     #[arg(long = "data", value_name = "DIR")]
     dir: PathBuf,
@@ -95,42 +95,48 @@ pub struct NewAuthority {
 
 /// The option `--data`, which names the data directory with the certificate authority.
 #[derive(Debug, clap::Args)]
-struct Data {
+struct DataDirArg {
     /// First data directory of the broker
     #[arg(long = "data", value_name = "DIR", default_value = "./ottla-data")]
     dir: PathBuf,
 }
 
-impl Data {
+impl DataDirArg {
     /// Opens the certificate authority in the broker's data directory. Refuses to make one, because a wrong directory would give
     /// useless certificates.
-    fn authority(&self, disk: &Disk, now_ms: i64) -> Result<Authority, Failure> {
+    fn authority(&self, disk: &Disk, now_ms: i64) -> Result<Authority, CommandError> {
         let dir = std::path::absolute(&self.dir)?.join("tls");
         if !disk.exists(&dir.join("ca-key.pem"))? {
-            return Err(Failure::failed(format!(
+            return Err(CommandError::failed(format!(
                 "{} has no certificate authority: `ottla serve --tls` makes one, and --data names its data directory. In a cluster, the \
                  first node has it",
                 dir.display()
             )));
         }
-        Authority::open(disk, &dir, now_ms).map_err(Failure::failed)
+        Authority::open(disk, &dir, now_ms).map_err(CommandError::failed)
     }
 }
 
 /// Runs a subcommand of `ottla cert`.
-pub fn run(command: Command, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub fn run(command: CertCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let (disk, now_ms) = (Disk::real(), Clock::real().now_ms());
     match command {
-        Command::Client(args) => make_client(&args, connect.bootstrap(), &disk, now_ms, output),
-        Command::Node(args) => invite_node(&args, &disk, now_ms, output),
-        Command::Show(args) => show(&args, &disk, now_ms, output),
-        Command::Authority(args) => make_authority(&args, &disk, now_ms, output),
+        CertCommand::Client(args) => make_client(&args, connect.bootstrap(), &disk, now_ms, output),
+        CertCommand::Node(args) => invite_node(&args, &disk, now_ms, output),
+        CertCommand::Show(args) => show(&args, &disk, now_ms, output),
+        CertCommand::Authority(args) => make_authority(&args, &disk, now_ms, output),
     }
 }
 
-fn make_client(args: &Client, bootstrap: &str, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Failure> {
+fn make_client(
+    args: &ClientCertArgs,
+    bootstrap: &str,
+    disk: &Disk,
+    now_ms: i64,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let authority = args.data.authority(disk, now_ms)?;
-    let made = authority.new_client(&args.name, args.days, now_ms).map_err(Failure::failed)?;
+    let made = authority.new_client(&args.name, args.days, now_ms).map_err(CommandError::failed)?;
     let file = write_new(&made, &format!("{}.pem", args.name), disk)?;
     let ca = authority.certificate_file();
     let mut scripts = described("client", &made.certificate, now_ms);
@@ -139,9 +145,9 @@ fn make_client(args: &Client, bootstrap: &str, disk: &Disk, now_ms: i64, output:
     Ok(output.line(&usage(&file, &ca, bootstrap, &made.certificate), &scripts)?)
 }
 
-fn invite_node(args: &Node, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Failure> {
+fn invite_node(args: &NodeCertArgs, disk: &Disk, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
     let authority = args.data.authority(disk, now_ms)?;
-    let made = authority.new_invitation(args.days, now_ms).map_err(Failure::failed)?;
+    let made = authority.new_invitation(args.days, now_ms).map_err(CommandError::failed)?;
     let file = write_new(&made, "node.pem", disk)?;
     let mut scripts = described("invitation", &made.certificate, now_ms);
     scripts["file"] = file.display().to_string().into();
@@ -156,23 +162,26 @@ add the options for logins and the settings that the other nodes have",
     Ok(output.line(&text, &scripts)?)
 }
 
-fn make_authority(args: &NewAuthority, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Failure> {
+fn make_authority(args: &NewAuthorityArgs, disk: &Disk, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
     let dir = std::path::absolute(&args.dir)?.join("tls");
     // `Authority::open` would return the old authority as if it were new.
     if disk.exists(&dir.join("ca.pem"))? || disk.exists(&dir.join("ca-key.pem"))? {
-        return Err(Failure::failed(format!("{} has an authority already: choose another --data", dir.display())));
+        return Err(CommandError::failed(format!("{} has an authority already: choose another --data", dir.display())));
     }
-    let authority = Authority::open(disk, &dir, now_ms).map_err(Failure::failed)?;
+    let authority = Authority::open(disk, &dir, now_ms).map_err(CommandError::failed)?;
     print("authority", authority.certificate(), now_ms, output)
 }
 
 /// Writes a certificate with its private key to the file `name` in the current directory, and returns the path. Replaces no file.
-fn write_new(made: &ClientCertificate, name: &str, disk: &Disk) -> Result<PathBuf, Failure> {
+fn write_new(made: &ClientCertificate, name: &str, disk: &Disk) -> Result<PathBuf, CommandError> {
     let file = std::path::absolute(name)?;
     if disk.exists(&file)? {
-        return Err(Failure::failed(format!("{} exists already: remove it, or change the directory", file.display())));
+        return Err(CommandError::failed(format!(
+            "{} exists already: remove it, or change the directory",
+            file.display()
+        )));
     }
-    made.write(disk, &file).map_err(Failure::failed)?;
+    made.write(disk, &file).map_err(CommandError::failed)?;
     Ok(file)
 }
 
@@ -203,7 +212,7 @@ librdkafka:
     )
 }
 
-fn show(args: &Show, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Failure> {
+fn show(args: &CertShowArgs, disk: &Disk, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
     let authority = args.data.authority(disk, now_ms)?;
     print("authority", authority.certificate(), now_ms, output)?;
     let settings = authority.server_settings();
@@ -211,11 +220,11 @@ fn show(args: &Show, disk: &Disk, now_ms: i64, output: Output) -> Result<(), Fai
     if settings.keystore_location.as_deref().is_some_and(|file| !disk.exists(file).unwrap_or(true)) {
         return Ok(());
     }
-    let (server, _) = Server::new(&settings, disk, now_ms).map_err(Failure::failed)?;
+    let (server, _) = Server::new(&settings, disk, now_ms).map_err(CommandError::failed)?;
     server.certificates.iter().try_for_each(|certificate| print("server", certificate, now_ms, output))
 }
 
-fn print(kind: &str, certificate: &Certificate, now_ms: i64, output: Output) -> Result<(), Failure> {
+fn print(kind: &str, certificate: &Certificate, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
     let names: Vec<String> = certificate.names.iter().map(Name::to_string).collect();
     let names = if names.is_empty() { String::new() } else { format!("\n  for          {}", names.join(", ")) };
     let left = match certificate.days_left(now_ms) {

@@ -6,10 +6,10 @@ use broker::LogLevels;
 use broker::doctor::{Finding, Severity, examine};
 use serde_json::json;
 
-use crate::connection::options::Connect;
-use crate::failure::Failure;
-use crate::output::Output;
-use crate::server::serve::Settings;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
+use crate::output::OutputFormat;
+use crate::server::serve::BrokerArgs;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,23 +23,23 @@ It takes the options of `ottla serve` and changes nothing. The exit code is 1 if
 /// Check settings, data directories, ports and limits, with advice on each problem
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct DoctorArgs {
     #[command(flatten)]
-    settings: Settings,
+    settings: BrokerArgs,
 }
 
 /// Checks the settings and prints the result of each check. Fails if one of them is [`Severity::Fail`].
-pub fn run(args: Args, connect: &Connect, output: Output) -> Result<(), Failure> {
+pub fn run(args: DoctorArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let options = args.settings.options(connect, LogLevels::default())?;
     let findings = examine(&options);
     findings.iter().try_for_each(|finding| print(finding, output))?;
     match findings.iter().filter(|finding| finding.severity == Severity::Fail).count() {
         0 => Ok(()),
-        failed => Err(Failure::failed(format!("{failed} of {} checks failed", findings.len()))),
+        failed => Err(CommandError::failed(format!("{failed} of {} checks failed", findings.len()))),
     }
 }
 
-fn print(finding: &Finding, output: Output) -> io::Result<()> {
+fn print(finding: &Finding, output: OutputFormat) -> io::Result<()> {
     let Finding { severity, subject, text, advice } = finding;
     let mut people = format!("{severity:<5} {subject}: {text}");
     if !advice.is_empty() {

@@ -3,8 +3,8 @@
 use broker::monitoring::ask;
 use serde_json::json;
 
-use crate::failure::Failure;
-use crate::output::Output;
+use crate::failure::CommandError;
+use crate::output::OutputFormat;
 use crate::server::serve::address;
 
 const EXAMPLES: &str = "\
@@ -17,7 +17,7 @@ The exit code is 0 if the broker is healthy, 1 if it is not, and 3 if it does no
 /// Check whether a broker is healthy, or ready for requests
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct HealthArgs {
     /// Address that the broker was started with as --metrics
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9404", env = "OTTLA_METRICS", value_parser = address)]
     metrics: String,
@@ -27,13 +27,13 @@ pub struct Args {
 }
 
 /// Sends an HTTP request to the broker and prints the response. Fails if the broker is not healthy or not ready.
-pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
+pub fn run(args: &HealthArgs, output: OutputFormat) -> Result<(), CommandError> {
     let path = if args.ready { "/ready" } else { "/health" };
     let (status, text) = ask(&args.metrics, path)
-        .map_err(|error| Failure::unreachable(format!("no response from {}: {error}", args.metrics)))?;
+        .map_err(|error| CommandError::unreachable(format!("no response from {}: {error}", args.metrics)))?;
     let text = text.trim_end();
     match status {
         200 => Ok(output.line(text, &json!({ "status": status, "text": text }))?),
-        _ => Err(Failure::failed(text)),
+        _ => Err(CommandError::failed(text)),
     }
 }

@@ -7,16 +7,16 @@ mod index;
 use std::io::{self, BufReader, BufWriter};
 use std::path::{Path, PathBuf};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::file;
-use crate::output::Output;
-use damage::Damage;
+use crate::output::OutputFormat;
+use damage::FileDamage;
 
 /// Show the content of log files
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub enum Command {
-    Dump(Args),
+pub enum LogCommand {
+    Dump(LogDumpArgs),
 }
 
 const EXAMPLES: &str = "\
@@ -31,7 +31,7 @@ The exit code is 1 if the file is damaged; the error message says where the dama
 /// Show the batches of a .log file, or the entries of an .index or .timeindex file
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct LogDumpArgs {
     /// File to show, which a running broker may use; files of Apache Kafka work too
     file: PathBuf,
     /// Also show the records in each batch
@@ -40,7 +40,7 @@ pub struct Args {
 }
 
 /// Prints the content of the file in `args`, which is a segment or an index. Fails if the file is damaged.
-pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
+pub fn run(args: &LogDumpArgs, output: OutputFormat) -> Result<(), CommandError> {
     let path = args.file.as_path();
     let (file, len) = file::open(path)?;
     let input = BufReader::with_capacity(1 << 20, file);
@@ -49,12 +49,12 @@ pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
         Some("log") => batches::dump(input, len, args.records, output.json, &mut out)?,
         Some("index") => index::dump_offsets(input, base_offset(path), output.json, &mut out)?,
         Some("timeindex") => index::dump_times(input, base_offset(path), output.json, &mut out)?,
-        _ => return Err(Failure::usage(format!("{} is not a .log, .index or .timeindex file", path.display()))),
+        _ => return Err(CommandError::usage(format!("{} is not a .log, .index or .timeindex file", path.display()))),
     };
     // The intact part is shown before the error.
     io::Write::flush(&mut out)?;
-    let Some(Damage { position, reason }) = damage else { return Ok(()) };
-    Err(Failure::failed(format!("{} is damaged from byte {position} on: {reason}", path.display())))
+    let Some(FileDamage { position, reason }) = damage else { return Ok(()) };
+    Err(CommandError::failed(format!("{} is damaged from byte {position} on: {reason}", path.display())))
 }
 
 /// Returns the base offset in the name of a segment's file, such as 1000 for `00000000000000001000.log`; 0 for other names.

@@ -9,13 +9,13 @@ use client::Password;
 use host::Rng;
 use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramAddition};
 
-use crate::connection::options::Connect;
+use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
-use crate::input::signals::{Caught, Signals};
-use crate::output::Output;
+use crate::input::signals::{SignalListener, StopSignal};
+use crate::output::OutputFormat;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -42,14 +42,14 @@ const CONTAINER_METRICS: &str = "0.0.0.0:9404";
 /// Run a broker
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct ServeArgs {
     #[command(flatten)]
-    settings: Settings,
+    settings: BrokerArgs,
 }
 
 /// The settings of a broker. `ottla doctor` has the same options, and checks them. Without `Debug`, because they may have passwords.
 #[derive(clap::Args)]
-pub struct Settings {
+pub struct BrokerArgs {
     /// Directories for data, one for each disk; partitions are spread over them [default: ./ottla-data]
     #[arg(long, value_name = "DIR", value_delimiter = ',')]
     data: Vec<PathBuf>,
@@ -106,13 +106,13 @@ pub struct Settings {
     metrics_partitions: usize,
 }
 
-impl Settings {
+impl BrokerArgs {
     /// Converts the arguments to the options of the broker. It connects to the nodes of `--join` with the authority of
     /// `connect`, and has its certificate as the invitation to their cluster.
     ///
     /// # Errors
     /// With `--env`: the value of a variable with a setting isn't UTF-8. A password can't be read, or a user can't be added.
-    pub fn options(self, connect: &Connect, log_levels: LogLevels) -> Result<Options, Failure> {
+    pub fn options(self, connect: &ConnectionArgs, log_levels: LogLevels) -> Result<Options, CommandError> {
         let tls = match (self.tls_cert, self.tls_key) {
             (Some(certificate), Some(key)) => Some(ServeTls::Files { certificate, key }),
             _ => self.tls.then_some(ServeTls::Private { anyone: self.tls_anyone }),
@@ -143,14 +143,14 @@ impl Settings {
 }
 
 /// Reads a user of `--add-scram`, with the password that it names. No error has the password.
-fn first_user(text: &str) -> Result<ScramUser, Failure> {
-    let refused = |error| Failure::usage(format!("--add-scram: {error}"));
+fn first_user(text: &str) -> Result<ScramUser, CommandError> {
+    let refused = |error| CommandError::usage(format!("--add-scram: {error}"));
     let added: ScramAddition = text.parse().map_err(refused)?;
     let password = match &added.source {
         PasswordSource::Text(password) => password.clone(),
         PasswordSource::File(file) => password::read(Path::new(file))?,
         PasswordSource::Variable(name) => password::from_variable(name)?
-            .ok_or_else(|| Failure::usage(format!("--add-scram: the variable {name} has no password")))?,
+            .ok_or_else(|| CommandError::usage(format!("--add-scram: the variable {name} has no password")))?,
         PasswordSource::Salted(_) => Password::new(""),
     };
     let mut random = [0; SALT_RANDOM_LEN];
@@ -160,19 +160,24 @@ fn first_user(text: &str) -> Result<ScramUser, Failure> {
 }
 
 /// Runs a broker until a signal stops it, or until it can't serve in its cluster any longer.
-pub async fn run(args: Args, connect: &Connect, log_levels: LogLevels, _output: Output) -> Result<(), Failure> {
+pub async fn run(
+    args: ServeArgs,
+    connect: &ConnectionArgs,
+    log_levels: LogLevels,
+    _output: OutputFormat,
+) -> Result<(), CommandError> {
     // Before the start, which may recover logs for a long time, so that no signal is missed.
-    let mut signals = Signals::listen()?;
+    let mut signals = SignalListener::listen()?;
     let options = args.settings.options(connect, log_levels)?;
     // The start blocks, and this runtime has one thread, which must stay free for signals.
     let node = tokio::task::spawn_blocking(move || broker::start(&options));
     let node = tokio::select! {
-        node = node => node.map_err(Failure::failed)??,
+        node = node => node.map_err(CommandError::failed)??,
         // No client has an acknowledgement yet, so nothing is lost. SIGTERM gives exit code 0, because service managers treat
         // others as a failure.
         caught = signals.caught() => std::process::exit(match caught {
-            Caught::Terminate => 0,
-            Caught::Interrupt => caught.exit_code(),
+            StopSignal::Terminate => 0,
+            StopSignal::Interrupt => caught.exit_code(),
         }),
     };
     let mut stdout = io::stdout();
@@ -191,11 +196,11 @@ pub async fn run(args: Args, connect: &Connect, log_levels: LogLevels, _output: 
     }
     let stopped = tokio::task::spawn_blocking(|| node.shutdown());
     tokio::select! {
-        stopped = stopped => stopped.map_err(Failure::failed)?,
+        stopped = stopped => stopped.map_err(CommandError::failed)?,
         // Returning would wait for the blocking task when the runtime is dropped.
         caught = signals.caught() => std::process::exit(caught.exit_code()),
     }
-    error.map_or(Ok(()), |error| Err(Failure::from(&error)))
+    error.map_or(Ok(()), |error| Err(CommandError::from(&error)))
 }
 
 /// Reports `state` to systemd, if it started the broker with `Type=notify`.
@@ -209,13 +214,13 @@ fn notify_manager(state: &str) {
 
 /// Returns all environment variables that are UTF-8, sorted by name. With `are_settings`, refuses another value of a
 /// variable for Kafka, because ignoring it could turn off encryption.
-fn environment(are_settings: bool) -> Result<Vec<(String, String)>, Failure> {
+fn environment(are_settings: bool) -> Result<Vec<(String, String)>, CommandError> {
     let mut variables = Vec::new();
     for (name, value) in std::env::vars_os() {
         match (name.into_string(), value.into_string()) {
             (Ok(name), Ok(value)) => variables.push((name, value)),
             (Ok(name), Err(_)) if are_settings && name.starts_with("KAFKA_") => {
-                return Err(Failure::usage(format!("the value of the environment variable {name} is not UTF-8")));
+                return Err(CommandError::usage(format!("the value of the environment variable {name} is not UTF-8")));
             }
             _ => {}
         }

@@ -2,34 +2,34 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support::{Rejection, Support};
-use crate::definition::validator::{Kind, Valid};
+use crate::definition::key_support::{KeySupport, ValueRejection};
+use crate::definition::validator::{ConfigType, Validator};
 use crate::error::InvalidValue;
 
 /// A configuration key whose values change the settings `C`. Built with a constructor such as [`int`] and the methods below.
-pub struct Key<C: 'static> {
+pub struct ConfigKey<C: 'static> {
     /// The properties that the configuration key has in Kafka, such as its name and default.
-    pub info: KeyInfo,
+    pub info: ConfigKeyInfo,
     /// The effect that a value of the configuration key has in Ottla: it changes a setting, is refused unless it is Kafka's
     /// default, or has none.
-    pub support: Support<C>,
+    pub support: KeySupport<C>,
 }
 
 /// The properties of a configuration key, without its effect in Ottla.
 #[derive(Debug, Clone, Copy)]
-pub struct KeyInfo {
+pub struct ConfigKeyInfo {
     /// The name of the configuration key in Kafka.
     pub name: &'static str,
     /// The type of the configuration key's values.
-    pub kind: Kind,
+    pub kind: ConfigType,
     /// The default that the configuration key has in Kafka; `None` for a key without one.
     pub default: Option<&'static str>,
     /// The function that returns Ottla's default of the configuration key; `None` where it is that of Kafka.
     pub own_default: Option<fn() -> String>,
     /// The valid values of the configuration key, beyond their type.
-    pub valid: Valid,
+    pub valid: Validator,
     /// The times at which the configuration key can be changed: at startup, at run time, or both.
-    pub scope: Scope,
+    pub scope: UpdateMode,
     /// The name of the broker's key from which this key takes its default, if it is a key of topics or groups. Empty without one.
     pub synonym: &'static str,
     /// `true` for an internal key, which Kafka lists only if it is set.
@@ -40,7 +40,7 @@ pub struct KeyInfo {
 
 /// The times at which a configuration key can be changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Scope {
+pub enum UpdateMode {
     /// The configuration key can be set only at startup.
     ReadOnly,
     /// The configuration key can be set at startup, and at run time for a single broker.
@@ -51,34 +51,34 @@ pub enum Scope {
     RunTime,
 }
 
-impl<C> Clone for Key<C> {
+impl<C> Clone for ConfigKey<C> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<C> Copy for Key<C> {}
+impl<C> Copy for ConfigKey<C> {}
 
-const fn key<C>(name: &'static str, kind: Kind) -> Key<C> {
-    let info = KeyInfo {
+const fn key<C>(name: &'static str, kind: ConfigType) -> ConfigKey<C> {
+    let info = ConfigKeyInfo {
         name,
         kind,
         default: None,
         own_default: None,
-        valid: Valid::Any,
-        scope: Scope::ReadOnly,
+        valid: Validator::Any,
+        scope: UpdateMode::ReadOnly,
         synonym: "",
         internal: false,
         doc: "",
     };
-    Key { info, support: Support::NoEffect("") }
+    ConfigKey { info, support: KeySupport::NoEffect("") }
 }
 
 macro_rules! constructors {
     ($($name:ident $kind:ident $doc:literal)*) => {$(
         #[doc = $doc]
-        pub const fn $name<C>(name: &'static str) -> Key<C> {
-            key(name, Kind::$kind)
+        pub const fn $name<C>(name: &'static str) -> ConfigKey<C> {
+            key(name, ConfigType::$kind)
         }
     )*};
 }
@@ -95,7 +95,7 @@ constructors! {
     password Password "Returns a key with a secret, which is never shown."
 }
 
-impl<C> Key<C> {
+impl<C> ConfigKey<C> {
     /// Sets the default that the configuration key has in Kafka.
     pub const fn default(mut self, value: &'static str) -> Self {
         self.info.default = Some(value);
@@ -110,27 +110,27 @@ impl<C> Key<C> {
 
     /// Limits the configuration key's values to numbers from `least` on.
     pub const fn at_least(self, least: i64) -> Self {
-        self.valid(Valid::AtLeast(least))
+        self.valid(Validator::AtLeast(least))
     }
 
     /// Limits the configuration key's values to numbers from `least` to `most`, both included.
     pub const fn between(self, least: i64, most: i64) -> Self {
-        self.valid(Valid::Between(least, most))
+        self.valid(Validator::Between(least, most))
     }
 
     /// Limits the configuration key's values to these words; a list may have any of them.
     pub const fn one_of(self, words: &'static [&'static str]) -> Self {
-        self.valid(Valid::OneOf(words))
+        self.valid(Validator::OneOf(words))
     }
 
     /// Sets the valid values of the configuration key, beyond their type.
-    pub const fn valid(mut self, valid: Valid) -> Self {
+    pub const fn valid(mut self, valid: Validator) -> Self {
         self.info.valid = valid;
         self
     }
 
     /// Sets the times at which the configuration key can be changed. Without this call, the key can be set only at startup.
-    pub const fn scope(mut self, scope: Scope) -> Self {
+    pub const fn scope(mut self, scope: UpdateMode) -> Self {
         self.info.scope = scope;
         self
     }
@@ -149,24 +149,24 @@ impl<C> Key<C> {
 
     /// Declares that Ottla obeys the configuration key: `set` parses a value and stores it in the settings.
     pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), InvalidValue>) -> Self {
-        self.support = Support::Obeyed(set);
+        self.support = KeySupport::Obeyed(set);
         self
     }
 
     /// Declares that Ottla accepts only Kafka's default of the configuration key, and refuses other values for this reason. Must
-    /// be called after [`Key::default`].
+    /// be called after [`ConfigKey::default`].
     pub const fn only_default(mut self, reason: &'static str) -> Self {
         let accepted = match self.info.default {
             Some(default) => default,
             None => "",
         };
-        self.support = Support::Only(accepted, reason);
+        self.support = KeySupport::Only(accepted, reason);
         self
     }
 
     /// Declares that the configuration key has no effect in Ottla, for this reason. Every valid value is accepted.
     pub const fn no_effect(mut self, reason: &'static str) -> Self {
-        self.support = Support::NoEffect(reason);
+        self.support = KeySupport::NoEffect(reason);
         self
     }
 
@@ -178,16 +178,16 @@ impl<C> Key<C> {
 
     /// Checks `value` and stores it in `settings`. Returns `None`, or the reason why the configuration key has no effect in
     /// Ottla.
-    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, Rejection> {
+    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         // Checked even for keys without effect, because Kafka refuses such a value too.
         self.info.check(value)?;
         self.support.apply(settings, &self.info.kind.normalize(value))
     }
 }
 
-impl KeyInfo {
+impl ConfigKeyInfo {
     /// Rejects a value that doesn't have the configuration key's type, or that isn't valid for the key.
-    pub fn check(&self, value: &str) -> Result<(), Rejection> {
+    pub fn check(&self, value: &str) -> Result<(), ValueRejection> {
         self.kind.check(value)?;
         self.valid.check(self.name, self.kind, value)
     }
@@ -202,6 +202,6 @@ impl KeyInfo {
 
     /// Returns whether Kafka allows changes of the configuration key at run time.
     pub fn is_dynamic(&self) -> bool {
-        self.scope != Scope::ReadOnly
+        self.scope != UpdateMode::ReadOnly
     }
 }

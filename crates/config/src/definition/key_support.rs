@@ -1,10 +1,10 @@
-//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`Support`]): it obeys the key, accepts
-//! only Kafka's default, or ignores the key. Also defines the reasons why a value is refused ([`Rejection`]).
+//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`KeySupport`]): it obeys the key, accepts
+//! only Kafka's default, or ignores the key. Also defines the reasons why a value is refused ([`ValueRejection`]).
 
 use crate::error::InvalidValue;
 
 /// The effect of a configuration key in Ottla. `C` is the type of the settings that the key changes.
-pub enum Support<C: 'static> {
+pub enum KeySupport<C: 'static> {
     /// Ottla obeys the configuration key: the function parses a value and stores it in the settings. Its error describes the
     /// valid values.
     Obeyed(fn(&mut C, &str) -> Result<(), InvalidValue>),
@@ -15,17 +15,17 @@ pub enum Support<C: 'static> {
     NoEffect(&'static str),
 }
 
-impl<C> Clone for Support<C> {
+impl<C> Clone for KeySupport<C> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<C> Copy for Support<C> {}
+impl<C> Copy for KeySupport<C> {}
 
 /// The reason why the value of a configuration key is refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Rejection {
+pub enum ValueRejection {
     /// The value doesn't have the type of its key, or is out of bounds.
     Invalid {
         /// The refused value, or the wrong entry of a list.
@@ -37,42 +37,46 @@ pub enum Rejection {
     Unsupported(String),
 }
 
-impl Rejection {
+impl ValueRejection {
     /// Returns the error message for a client that set the configuration key `name` to `value`, which is Kafka's message where
     /// Kafka has the same error.
     pub fn text(&self, name: &str, value: &str) -> String {
         match self {
-            Rejection::Invalid { value, reason } => format!("Invalid value {value} for configuration {name}: {reason}"),
-            Rejection::Unsupported(reason) => format!("{name}={value} is not supported yet: {reason}"),
+            ValueRejection::Invalid { value, reason } => {
+                format!("Invalid value {value} for configuration {name}: {reason}")
+            }
+            ValueRejection::Unsupported(reason) => format!("{name}={value} is not supported yet: {reason}"),
         }
     }
 }
 
-impl<C> Support<C> {
+impl<C> KeySupport<C> {
     /// Stores `value`, whose type and bounds were checked, in `settings` if Ottla obeys the configuration key. Refuses a value
     /// that needs a missing feature. Returns `None`, or the reason why the key has no effect.
-    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, Rejection> {
+    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
-            Support::Obeyed(set) => {
-                let invalid =
-                    |reason: InvalidValue| Rejection::Invalid { value: value.to_owned(), reason: reason.to_string() };
+            KeySupport::Obeyed(set) => {
+                let invalid = |reason: InvalidValue| ValueRejection::Invalid {
+                    value: value.to_owned(),
+                    reason: reason.to_string(),
+                };
                 set(settings, value).map(|()| None).map_err(invalid)
             }
-            Support::Only(accepted, reason) if *accepted != value => {
+            KeySupport::Only(accepted, reason) if *accepted != value => {
                 let shown = if accepted.is_empty() { "an empty value" } else { accepted };
-                Err(Rejection::Unsupported(format!("{reason} (only {shown} is accepted)")))
+                Err(ValueRejection::Unsupported(format!("{reason} (only {shown} is accepted)")))
             }
-            Support::Only(..) => Ok(None),
-            Support::NoEffect(reason) => Ok(Some(reason)),
+            KeySupport::Only(..) => Ok(None),
+            KeySupport::NoEffect(reason) => Ok(Some(reason)),
         }
     }
 
     /// Returns the effect of the configuration key in words, for `docs/configs.md`.
     pub fn text(&self) -> String {
         match self {
-            Support::Obeyed(_) => "obeyed".to_owned(),
-            Support::Only(_, reason) => format!("other values are refused: {reason}"),
-            Support::NoEffect(reason) => format!("no effect: {reason}"),
+            KeySupport::Obeyed(_) => "obeyed".to_owned(),
+            KeySupport::Only(_, reason) => format!("other values are refused: {reason}"),
+            KeySupport::NoEffect(reason) => format!("no effect: {reason}"),
         }
     }
 }

@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support::Rejection;
+pub use self::ConfigType as Kind;
+use crate::definition::key_support::ValueRejection;
 
 /// The type of a configuration key's values, with its number in DescribeConfigs (KIP-569).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum ConfigType {
     /// The type of the config's values is unknown, as Kafka reports for the levels of loggers.
     Unknown = 0,
     /// The values of the configuration key are `true` and `false`.
@@ -29,36 +30,38 @@ pub enum Kind {
     Password = 9,
 }
 
-impl Kind {
+impl ConfigType {
     /// Returns the name that Kafka gives to this type of values, in capitals.
     pub fn name(self) -> &'static str {
         match self {
-            Kind::Unknown => "UNKNOWN",
-            Kind::Boolean => "BOOLEAN",
-            Kind::String => "STRING",
-            Kind::Int => "INT",
-            Kind::Short => "SHORT",
-            Kind::Long => "LONG",
-            Kind::Double => "DOUBLE",
-            Kind::List => "LIST",
-            Kind::Class => "CLASS",
-            Kind::Password => "PASSWORD",
+            ConfigType::Unknown => "UNKNOWN",
+            ConfigType::Boolean => "BOOLEAN",
+            ConfigType::String => "STRING",
+            ConfigType::Int => "INT",
+            ConfigType::Short => "SHORT",
+            ConfigType::Long => "LONG",
+            ConfigType::Double => "DOUBLE",
+            ConfigType::List => "LIST",
+            ConfigType::Class => "CLASS",
+            ConfigType::Password => "PASSWORD",
         }
     }
 
     /// Rejects a configuration value that doesn't have this type.
-    pub fn check(self, value: &str) -> Result<(), Rejection> {
+    pub fn check(self, value: &str) -> Result<(), ValueRejection> {
         let trimmed = value.trim();
         let fits = match self {
-            Kind::Boolean => {
+            ConfigType::Boolean => {
                 let known = trimmed.eq_ignore_ascii_case("true") || trimmed.eq_ignore_ascii_case("false");
                 return if known { Ok(()) } else { Err(invalid(value, "Expected value to be either true or false")) };
             }
-            Kind::Int => trimmed.parse::<i32>().is_ok(),
-            Kind::Short => trimmed.parse::<i16>().is_ok(),
-            Kind::Long => trimmed.parse::<i64>().is_ok(),
-            Kind::Double => trimmed.parse::<f64>().is_ok(),
-            Kind::Unknown | Kind::String | Kind::List | Kind::Class | Kind::Password => true,
+            ConfigType::Int => trimmed.parse::<i32>().is_ok(),
+            ConfigType::Short => trimmed.parse::<i16>().is_ok(),
+            ConfigType::Long => trimmed.parse::<i64>().is_ok(),
+            ConfigType::Double => trimmed.parse::<f64>().is_ok(),
+            ConfigType::Unknown | ConfigType::String | ConfigType::List | ConfigType::Class | ConfigType::Password => {
+                true
+            }
         };
         if fits { Ok(()) } else { Err(invalid(value, &format!("Not a number of type {}", self.name()))) }
     }
@@ -68,9 +71,9 @@ impl Kind {
     pub fn normalize(self, value: &str) -> Cow<'_, str> {
         let trimmed = value.trim();
         match self {
-            Kind::Boolean => trimmed.to_ascii_lowercase().into(),
-            Kind::List if trimmed.contains(',') => entries(trimmed).collect::<Vec<_>>().join(",").into(),
-            Kind::Int | Kind::Short | Kind::Long => {
+            ConfigType::Boolean => trimmed.to_ascii_lowercase().into(),
+            ConfigType::List if trimmed.contains(',') => entries(trimmed).collect::<Vec<_>>().join(",").into(),
+            ConfigType::Int | ConfigType::Short | ConfigType::Long => {
                 trimmed.parse::<i64>().map_or(trimmed.into(), |number| number.to_string().into())
             }
             _ => trimmed.into(),
@@ -80,7 +83,7 @@ impl Kind {
 
 /// The valid values of a configuration key, beyond their type.
 #[derive(Debug, Clone, Copy)]
-pub enum Valid {
+pub enum Validator {
     /// Every value of the configuration key's type is valid.
     Any,
     /// Numbers from the given one on are valid.
@@ -103,50 +106,52 @@ pub enum Valid {
     OffsetReset,
 }
 
-impl Valid {
+impl Validator {
     /// Rejects a value of the configuration key `name` that has the right type but isn't valid.
-    pub fn check(self, name: &str, kind: Kind, value: &str) -> Result<(), Rejection> {
+    pub fn check(self, name: &str, kind: ConfigType, value: &str) -> Result<(), ValueRejection> {
         let trimmed = value.trim();
         match self {
-            Valid::Any => Ok(()),
-            Valid::AtLeast(least) => within(trimmed, least, i64::MAX),
-            Valid::Between(least, most) => within(trimmed, least, most),
-            Valid::BetweenOrMinusOne(least, most) => match within(trimmed, least, most) {
+            Validator::Any => Ok(()),
+            Validator::AtLeast(least) => within(trimmed, least, i64::MAX),
+            Validator::Between(least, most) => within(trimmed, least, most),
+            Validator::BetweenOrMinusOne(least, most) => match within(trimmed, least, most) {
                 Err(_) if trimmed != "-1" => {
                     Err(invalid(trimmed, &format!("Value must be between {least} and {most} or equal to -1")))
                 }
                 _ => Ok(()),
             },
-            Valid::UpTo(most) => match trimmed.parse::<f64>() {
+            Validator::UpTo(most) => match trimmed.parse::<f64>() {
                 Ok(number) if number < 0.0 => Err(invalid(trimmed, "Value must be at least 0")),
                 Ok(number) if number <= most => Ok(()),
                 _ => Err(invalid(trimmed, &format!("Value must be no more than {most}"))),
             },
-            Valid::OneOf(words) if kind == Kind::List => entries(trimmed).try_for_each(|entry| one_of(entry, words)),
-            Valid::OneOf(words) => one_of(trimmed, words),
-            Valid::OneOfAnyCase(words) if words.iter().any(|word| word.eq_ignore_ascii_case(trimmed)) => Ok(()),
-            Valid::OneOfAnyCase(words) => {
+            Validator::OneOf(words) if kind == ConfigType::List => {
+                entries(trimmed).try_for_each(|entry| one_of(entry, words))
+            }
+            Validator::OneOf(words) => one_of(trimmed, words),
+            Validator::OneOfAnyCase(words) if words.iter().any(|word| word.eq_ignore_ascii_case(trimmed)) => Ok(()),
+            Validator::OneOfAnyCase(words) => {
                 Err(invalid(trimmed, &format!("String must be one of (case insensitive): {}", words.join(", "))))
             }
-            Valid::NotEmpty if trimmed.is_empty() => Err(invalid(trimmed, "String must be non-empty")),
-            Valid::NotEmpty => Ok(()),
-            Valid::Replicas => replicas(name, trimmed),
-            Valid::OffsetReset => offset_reset(trimmed),
+            Validator::NotEmpty if trimmed.is_empty() => Err(invalid(trimmed, "String must be non-empty")),
+            Validator::NotEmpty => Ok(()),
+            Validator::Replicas => replicas(name, trimmed),
+            Validator::OffsetReset => offset_reset(trimmed),
         }
     }
 
     /// Returns the valid values in words, for `docs/configs.md`; empty if every value of the type is valid.
     pub fn text(self) -> String {
         match self {
-            Valid::Any => String::new(),
-            Valid::AtLeast(least) => format!("{least} or more"),
-            Valid::Between(least, most) => format!("{least} to {most}"),
-            Valid::BetweenOrMinusOne(least, most) => format!("{least} to {most}, or -1"),
-            Valid::UpTo(most) => format!("0 to {most}"),
-            Valid::OneOf(words) | Valid::OneOfAnyCase(words) => words.join(", "),
-            Valid::NotEmpty => "not empty".to_owned(),
-            Valid::Replicas => "`*`, or partition:broker,...".to_owned(),
-            Valid::OffsetReset => "latest, earliest, by_duration:PnDTnHnMnS".to_owned(),
+            Validator::Any => String::new(),
+            Validator::AtLeast(least) => format!("{least} or more"),
+            Validator::Between(least, most) => format!("{least} to {most}"),
+            Validator::BetweenOrMinusOne(least, most) => format!("{least} to {most}, or -1"),
+            Validator::UpTo(most) => format!("0 to {most}"),
+            Validator::OneOf(words) | Validator::OneOfAnyCase(words) => words.join(", "),
+            Validator::NotEmpty => "not empty".to_owned(),
+            Validator::Replicas => "`*`, or partition:broker,...".to_owned(),
+            Validator::OffsetReset => "latest, earliest, by_duration:PnDTnHnMnS".to_owned(),
         }
     }
 }
@@ -157,7 +162,7 @@ fn entries(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(move |entry| !entry.is_empty() && seen.insert(*entry))
 }
 
-fn within(value: &str, least: i64, most: i64) -> Result<(), Rejection> {
+fn within(value: &str, least: i64, most: i64) -> Result<(), ValueRejection> {
     match value.parse::<i64>() {
         Ok(number) if number < least => Err(invalid(value, &format!("Value must be at least {least}"))),
         Ok(number) if number <= most => Ok(()),
@@ -165,14 +170,14 @@ fn within(value: &str, least: i64, most: i64) -> Result<(), Rejection> {
     }
 }
 
-fn one_of(word: &str, words: &[&str]) -> Result<(), Rejection> {
+fn one_of(word: &str, words: &[&str]) -> Result<(), ValueRejection> {
     match words.contains(&word) {
         true => Ok(()),
         false => Err(invalid(word, &format!("String must be one of: {}", words.join(", ")))),
     }
 }
 
-fn replicas(name: &str, value: &str) -> Result<(), Rejection> {
+fn replicas(name: &str, value: &str) -> Result<(), ValueRejection> {
     let pair = |entry: &str| {
         let (partition, broker) = entry.split_once(':')?;
         (partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok()).then_some(())
@@ -189,7 +194,7 @@ fn replicas(name: &str, value: &str) -> Result<(), Rejection> {
     }
 }
 
-fn offset_reset(value: &str) -> Result<(), Rejection> {
+fn offset_reset(value: &str) -> Result<(), ValueRejection> {
     let duration = |text: &str| {
         let count = text.strip_prefix('P')?;
         let units = count.bytes().all(|b| b.is_ascii_digit() || matches!(b, b'D' | b'T' | b'H' | b'M' | b'S' | b'.'));
@@ -206,6 +211,6 @@ fn offset_reset(value: &str) -> Result<(), Rejection> {
     }
 }
 
-fn invalid(value: &str, reason: &str) -> Rejection {
-    Rejection::Invalid { value: value.to_owned(), reason: reason.to_owned() }
+fn invalid(value: &str, reason: &str) -> ValueRejection {
+    ValueRejection::Invalid { value: value.to_owned(), reason: reason.to_owned() }
 }

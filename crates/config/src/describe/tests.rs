@@ -5,11 +5,11 @@ use metadata::{ConfigResource, LogEnd, Record};
 use record::Uuid;
 
 use super::*;
-use crate::Sources;
+use crate::StartupSources;
 
 fn config(file: &str) -> Config {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    Config::load(&Sources { file, ..Sources::default() }).unwrap().config
+    Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config
 }
 
 /// Returns cluster metadata with a topic `t` and with `configs`, each as resource, key and value.
@@ -32,7 +32,7 @@ fn broker(config: &Config) -> ConfigResource {
 }
 
 /// Returns the config `name` as a text: `value: SOURCE name=value, SOURCE name=value`.
-fn line(described: &[Described<'_>], name: &str) -> String {
+fn line(described: &[DescribedConfig<'_>], name: &str) -> String {
     let found = described.iter().find(|described| described.name == name).unwrap();
     let text = |value: &Option<Cow<'_, str>>| value.as_deref().unwrap_or("null").to_owned();
     let sources = found.synonyms.iter().map(|from| format!("{:?} {}={}", from.source, from.name, text(&from.value)));
@@ -42,7 +42,7 @@ fn line(described: &[Described<'_>], name: &str) -> String {
 }
 
 fn of_topic(config: &Config, image: &Image, name: &str) -> String {
-    line(&Layers::new(config, image).topic(image.topic("t").unwrap()), name)
+    line(&ConfigLayers::new(config, image).topic(image.topic("t").unwrap()), name)
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn setting_a_topics_key_to_its_default_changes_nothing() {
 #[test]
 fn a_broker_lists_the_keys_that_kafka_lists_and_hides_secrets() {
     let (config, image) = (config(""), image(&[]));
-    let described = Layers::new(&config, &image).broker();
+    let described = ConfigLayers::new(&config, &image).broker();
     assert_eq!(described.len(), 340, "the number of keys that Apache Kafka 4.3.1 lists");
     let password = described.iter().find(|described| described.name == "ssl.key.password").unwrap();
     assert!(password.is_sensitive() && password.value.is_none());
@@ -70,7 +70,7 @@ fn a_broker_lists_the_keys_that_kafka_lists_and_hides_secrets() {
 #[test]
 fn both_keys_of_the_node_id_have_its_value() {
     let (config, image) = (config("broker.id=7\n"), image(&[]));
-    let described = Layers::new(&config, &image).broker();
+    let described = ConfigLayers::new(&config, &image).broker();
     assert_eq!(line(&described, "node.id"), "7: StaticBroker node.id=7, Default node.id=1");
     assert_eq!(line(&described, "broker.id"), "7: StaticBroker broker.id=7, Default broker.id=-1");
 }
@@ -89,7 +89,7 @@ fn groups_and_subscriptions_list_their_own_values_before_the_brokers() {
         (ConfigResource::Group("g".into()), "consumer.session.timeout.ms", "46000"),
         (ConfigResource::ClientMetrics("m".into()), "interval.ms", "100"),
     ]);
-    let layers = Layers::new(&config, &image);
+    let layers = ConfigLayers::new(&config, &image);
     let group = layers.group("g");
     assert_eq!(group.len(), 17);
     assert_eq!(
@@ -164,7 +164,7 @@ fn values_in_other_units_are_converted_to_milliseconds() {
 fn a_broker_lists_its_settings_and_whether_they_can_change() {
     let config = config("num.partitions=3\nnum.io.threads=8\nno.such.key=s3cret\n");
     let image = image(&[(broker(&config), "log.segment.bytes", "4000000")]);
-    let described = Layers::new(&config, &image).broker();
+    let described = ConfigLayers::new(&config, &image).broker();
     assert_eq!(line(&described, "num.partitions"), "3: StaticBroker num.partitions=3, Default num.partitions=1");
     assert_eq!(
         line(&described, "log.segment.bytes"),
@@ -186,7 +186,7 @@ fn a_broker_lists_its_settings_and_whether_they_can_change() {
 fn values_of_unknown_keys_are_hidden() {
     let config = config("my.plugin.password=s3cret\n");
     let image = image(&[]);
-    let described = Layers::new(&config, &image).broker();
+    let described = ConfigLayers::new(&config, &image).broker();
     assert_eq!(line(&described, "my.plugin.password"), "null: StaticBroker my.plugin.password=null");
     assert!(described.iter().find(|described| described.name == "my.plugin.password").unwrap().is_sensitive());
 }
@@ -198,7 +198,7 @@ fn the_configs_of_all_brokers_are_those_that_were_set_for_all() {
         (ConfigResource::DefaultBroker, "log.segment.bytes", "3000000"),
         (broker(&config), "message.max.bytes", "4000"),
     ]);
-    let described = Layers::new(&config, &image).default_broker();
+    let described = ConfigLayers::new(&config, &image).default_broker();
     assert_eq!(described.len(), 1);
     assert_eq!(line(&described, "log.segment.bytes"), "3000000: DynamicDefaultBroker log.segment.bytes=3000000");
 }
@@ -207,11 +207,11 @@ fn the_configs_of_all_brokers_are_those_that_were_set_for_all() {
 fn a_new_topic_lists_each_value_as_it_was_set() {
     let config = config("log.segment.bytes=2000000\nlog.retention.hours=2\nmin.insync.replicas=1\n");
     let image = image(&[(ConfigResource::DefaultBroker, "log.retention.minutes", "5")]);
-    let layers = Layers::new(&config, &image);
+    let layers = ConfigLayers::new(&config, &image);
     let own = BTreeMap::from([("retention.bytes".to_owned(), " 5 ".to_owned())]);
     let described = layers.new_topic(&own);
     assert_eq!(described.len(), topic::KEYS.iter().filter(|key| !key.info.internal).count());
-    assert!(described.iter().all(|config| !config.read_only && config.kind != Some(Kind::Password)));
+    assert!(described.iter().all(|config| !config.read_only && config.kind != Some(ConfigType::Password)));
     for (name, expected) in [
         ("retention.bytes", " 5 : DynamicTopic retention.bytes= 5 "),
         ("segment.bytes", "2000000: StaticBroker segment.bytes=2000000"),
@@ -233,7 +233,7 @@ fn configs_of_single_listeners_are_listed_without_their_secrets() {
         (broker(&config), "listener.name.out.ssl.keystore.location", "/new"),
         (broker(&config), key, "-----BEGIN PRIVATE KEY-----"),
     ]);
-    let described = Layers::new(&config, &image).broker();
+    let described = ConfigLayers::new(&config, &image).broker();
     assert_eq!(
         line(&described, "listener.name.out.ssl.keystore.location"),
         "/new: DynamicBroker listener.name.out.ssl.keystore.location=/new, \

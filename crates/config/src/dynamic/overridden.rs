@@ -3,10 +3,10 @@
 use metadata::{ConfigResource, Configs, Image};
 
 use crate::definition::synonyms;
-use crate::definition::validator::Kind;
+use crate::definition::validator::ConfigType;
 use crate::listeners::unused_security_keys::is_protection;
 use crate::settings::Config;
-use crate::{Originals, keys};
+use crate::{OriginalValues, keys};
 
 /// The keys that only decide how an internal topic is created, with that topic and the config that stores the value.
 const OF_INTERNAL_TOPICS: [(&str, &str, &str); 1] =
@@ -14,7 +14,7 @@ const OF_INTERNAL_TOPICS: [(&str, &str, &str); 1] =
 
 /// A setting from a node's file, environment or options that has no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Overridden {
+pub struct OverriddenSetting {
     /// The key, as the operator wrote it.
     pub key: String,
     /// The value that the node was started with.
@@ -27,7 +27,7 @@ pub struct Overridden {
 
 /// Returns the settings in `config` for which `image` has other values. Passwords and values of config providers
 /// are left out.
-pub fn overridden(config: &Config, image: &Image) -> Vec<Overridden> {
+pub fn overridden(config: &Config, image: &Image) -> Vec<OverriddenSetting> {
     // By precedence: only the first stored value is in force.
     let layers = [
         image.broker_configs(config.node_id).map(|configs| (ConfigResource::Broker(config.node_id), &**configs)),
@@ -39,27 +39,32 @@ pub fn overridden(config: &Config, image: &Image) -> Vec<Overridden> {
         let kind = found.info().kind;
         let (name, wanted) = as_stored(key, &kind.normalize(value), &config.originals)?;
         let (resource, stored) = layers.iter().flatten().find_map(|(of, configs)| Some((of, configs.value(name)?)))?;
-        let differs = kind != Kind::Password && kind.normalize(stored) != wanted;
-        differs.then(|| Overridden::new((key, value), resource, (name, stored), &wanted))
+        let differs = kind != ConfigType::Password && kind.normalize(stored) != wanted;
+        differs.then(|| OverriddenSetting::new((key, value), resource, (name, stored), &wanted))
     });
     let of_topics = OF_INTERNAL_TOPICS.iter().filter_map(|&(key, topic, name)| {
         let (value, configs): (_, &Configs) = (config.originals.get(key)?, &image.topic(topic)?.configs);
-        let (wanted, stored) = (Kind::Int.normalize(value), configs.value(name)?);
+        let (wanted, stored) = (ConfigType::Int.normalize(value), configs.value(name)?);
         let resource = ConfigResource::Topic(topic.into());
-        (Kind::Int.normalize(stored) != wanted)
-            .then(|| Overridden::new((key, value), &resource, (name, stored), &wanted))
+        (ConfigType::Int.normalize(stored) != wanted)
+            .then(|| OverriddenSetting::new((key, value), &resource, (name, stored), &wanted))
     });
     of_brokers.chain(of_topics).filter(|overridden| !config.provided.has(&overridden.key)).collect()
 }
 
-impl Overridden {
-    fn new(given: (&str, &str), resource: &ConfigResource, (name, stored): (&str, &str), wanted: &str) -> Overridden {
+impl OverriddenSetting {
+    fn new(
+        given: (&str, &str),
+        resource: &ConfigResource,
+        (name, stored): (&str, &str),
+        wanted: &str,
+    ) -> OverriddenSetting {
         let option = match resource {
             ConfigResource::Broker(id) => format!("--broker {id}"),
             ConfigResource::Topic(topic) => format!("--topic {topic}"),
             _ => "--broker-defaults".to_owned(),
         };
-        Overridden {
+        OverriddenSetting {
             key: given.0.to_owned(),
             value: given.1.trim().to_owned(),
             in_force: format!("{name}={}", stored.trim()),
@@ -70,7 +75,7 @@ impl Overridden {
 
 /// Returns the key under which clients change the setting `key` at run time, and `value` in the unit of that key.
 /// Returns `None` if a synonym among `originals` takes precedence over `key`.
-fn as_stored<'k>(key: &'k str, value: &str, originals: &Originals) -> Option<(&'k str, String)> {
+fn as_stored<'k>(key: &'k str, value: &str, originals: &OriginalValues) -> Option<(&'k str, String)> {
     let Some(synonyms) = synonyms::of(key) else { return Some((key, value.to_owned())) };
     let used = synonyms.iter().find(|synonym| originals.contains_key(synonym.name)).filter(|used| used.name == key)?;
     // A negative time means no limit in every unit.
@@ -92,12 +97,12 @@ mod tests {
     use record::{BrokerId, Uuid};
 
     use super::*;
-    use crate::Sources;
+    use crate::StartupSources;
 
     /// Returns the commands for node 1 with the settings in `file`, in a cluster that has stored `configs`.
     fn commands(file: &str, configs: &[(&ConfigResource, &str, &str)]) -> Vec<String> {
         let file = Some(("server.properties".to_owned(), file.to_owned()));
-        let config = Config::load(&Sources { file, ..Sources::default() }).unwrap().config;
+        let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
         let topic = Record::from(TopicRecord { name: "__transaction_state".into(), topic_id: Uuid([1; 16]) });
         let stored = configs.iter().map(|&(of, key, value)| ConfigRecord::new(of, key, Some(value.into())).into());
         let records: Vec<Record> = [topic].into_iter().chain(stored).collect();

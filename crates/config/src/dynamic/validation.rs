@@ -9,30 +9,30 @@ use std::path::PathBuf;
 use metadata::decide::ConfigRules;
 use metadata::{ConfigResource, Image, Refusal};
 
-use crate::definition::key::{KeyInfo, Scope};
-use crate::definition::key_support::Rejection;
+use crate::definition::key::{ConfigKeyInfo, UpdateMode};
+use crate::definition::key_support::ValueRejection;
 use crate::definition::unsupported_reasons::NO_LISTENER_KEYS;
-use crate::definition::validator::Kind;
+use crate::definition::validator::ConfigType;
 use crate::error::HIDDEN;
 use crate::keys;
 use crate::keys::BrokerKey;
 use crate::keys::{client_metrics, group, topic};
 use crate::listeners::tls::CLIENT_AUTH;
-use crate::listeners::unused_security_keys::{self, Unused};
+use crate::listeners::unused_security_keys::{self, UnusedKeyReason};
 use crate::settings::Config;
-use crate::settings::consumer_group_bounds::ConsumerBounds;
+use crate::settings::consumer_group_bounds::ConsumerGroupBounds;
 use crate::settings::{connection_limits, cordon};
 
 /// The rules by which the controller accepts or refuses configs that clients set at run time.
 #[derive(Debug)]
-pub struct Rules {
+pub struct DynamicConfigValidator {
     /// The values that the operator allows consumer groups to set for themselves.
-    pub bounds: ConsumerBounds,
+    pub bounds: ConsumerGroupBounds,
     /// The log directories of this broker, the only ones that can be cordoned.
     pub log_dirs: Vec<PathBuf>,
 }
 
-impl ConfigRules for Rules {
+impl ConfigRules for DynamicConfigValidator {
     fn check(&self, resource: &ConfigResource, configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         match resource {
             ConfigResource::Topic(_) => topic::check(configs)?,
@@ -55,7 +55,7 @@ impl ConfigRules for Rules {
             // Kafka treats none of these keys as a list.
             ConfigResource::ClientMetrics(_) | ConfigResource::Group(_) => return None,
         };
-        (info.kind == Kind::List).then(|| info.default.unwrap_or_default())
+        (info.kind == ConfigType::List).then(|| info.default.unwrap_or_default())
     }
 }
 
@@ -72,7 +72,7 @@ fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Ref
         let text = format!("a broker would have {} configs; at most {BROKER_KEYS_MAX} are stored", configs.len());
         return Err(Refusal::PolicyViolation(text));
     }
-    let names = |is_wrong: &dyn Fn(&str, &KeyInfo) -> bool| -> Vec<&str> {
+    let names = |is_wrong: &dyn Fn(&str, &ConfigKeyInfo) -> bool| -> Vec<&str> {
         let chosen = |name: &&str| keys::find(name).is_some_and(|key| is_wrong(name, &key.info()));
         configs.keys().copied().filter(chosen).collect()
     };
@@ -89,7 +89,7 @@ fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Ref
     check_open(configs)?;
     let is_of_one = |name: &&str| {
         let key = keys::find_for_listener(name);
-        key.is_some_and(|key| key.info().scope == Scope::PerBroker || keys::split_listener(name).is_some())
+        key.is_some_and(|key| key.info().scope == UpdateMode::PerBroker || keys::split_listener(name).is_some())
     };
     require_none(
         configs.keys().copied().filter(|name| for_all && is_of_one(name)).collect(),
@@ -141,12 +141,12 @@ fn check_broker_key(name: &str, value: &str) -> Result<(), Refusal> {
     }
 }
 
-fn refusal(key: &BrokerKey, name: &str, value: &str, rejection: &Rejection) -> Refusal {
-    let text = rejection.text(name, if key.info().kind == Kind::Password { HIDDEN } else { value });
+fn refusal(key: &BrokerKey, name: &str, value: &str, rejection: &ValueRejection) -> Refusal {
+    let text = rejection.text(name, if key.info().kind == ConfigType::Password { HIDDEN } else { value });
     match rejection {
         // Kafka answers INVALID_REQUEST for brokers (KAFKA-13609).
-        Rejection::Invalid { .. } => Refusal::InvalidRequest(text),
-        Rejection::Unsupported(_) => Refusal::InvalidConfig(text),
+        ValueRejection::Invalid { .. } => Refusal::InvalidRequest(text),
+        ValueRejection::Unsupported(_) => Refusal::InvalidConfig(text),
     }
 }
 
@@ -161,7 +161,7 @@ pub fn check_protection(config: &Config, name: &str, value: &str) -> Result<(), 
     match protection_key(name).map(|_| config.why_unused(name)) {
         Some(None) => check_broker_key(name, value),
         // Under a misspelled name, a new certificate or a demand for those of clients would seem to be in force.
-        Some(Some(Unused::UnknownListener))
+        Some(Some(UnusedKeyReason::UnknownListener))
             if keys::is_store(keys::without_listener(name)) || name.ends_with(CLIENT_AUTH) =>
         {
             Err(Refusal::InvalidRequest(format!("{name}: no listener has this name")))

@@ -34,7 +34,7 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, ConfigError> {
 
 /// Returns the keys and values of a `.properties` file whose `text` is decoded already, like [`read`].
 pub fn parse(file: &str, text: &str) -> Result<Vec<(String, String)>, ConfigError> {
-    let pair = |Line { number, text }: &Line| {
+    let pair = |LogicalLine { number, text }: &LogicalLine| {
         let (key, value) = split(text);
         if key.is_empty() {
             return Err(syntax(file, *number, "a line must be key=value"));
@@ -50,7 +50,7 @@ fn syntax(file: &str, line: usize, reason: &str) -> ConfigError {
 }
 
 /// A line of a `.properties` file, together with the lines that continue it.
-struct Line {
+struct LogicalLine {
     /// The number of the line in the file, from 1; for a line that was continued, that of its first part.
     number: usize,
     text: String,
@@ -58,8 +58,8 @@ struct Line {
 
 /// Returns the lines of a `.properties` file that are neither blank nor comments. A line that ends with a backslash is joined
 /// with the next one.
-fn logical_lines(text: &str) -> Vec<Line> {
-    let mut lines: Vec<Line> = Vec::new();
+fn logical_lines(text: &str) -> Vec<LogicalLine> {
+    let mut lines: Vec<LogicalLine> = Vec::new();
     let mut continues = false;
     for (index, natural) in text_encoding::lines(text).enumerate() {
         let piece = natural.trim_start_matches(BLANKS);
@@ -69,7 +69,7 @@ fn logical_lines(text: &str) -> Vec<Line> {
             if piece.is_empty() || piece.starts_with(['#', '!']) {
                 continue;
             }
-            lines.push(Line { number: index + 1, text: String::new() });
+            lines.push(LogicalLine { number: index + 1, text: String::new() });
         }
         continues = ends_with_escape(piece);
         let line = lines.last_mut().expect("a line is pushed before the first one continues it");

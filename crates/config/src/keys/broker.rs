@@ -30,17 +30,17 @@ use std::sync::LazyLock;
 use metadata::decide::AlterConfigs;
 
 use super::topic;
-use crate::definition::key::{Key, KeyInfo, Scope};
-use crate::definition::key_support::{Rejection, Support};
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
+use crate::definition::key_support::{KeySupport, ValueRejection};
 use crate::definition::synonyms;
 use crate::definition::unsupported_reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
-use crate::definition::validator::Kind;
+use crate::definition::validator::ConfigType;
 use crate::settings::Config;
 use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE};
 use crate::settings::topic::TopicConfig;
 use crate::settings::{connection_limits, cordon, log_cleaner};
 
-const TABLES: &[&[Key<Config>]] = &[
+const TABLES: &[&[ConfigKey<Config>]] = &[
     node::KEYS,
     listeners::KEYS,
     topic_creation::KEYS,
@@ -82,10 +82,10 @@ const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 #[derive(Clone, Copy)]
 pub enum BrokerKey {
     /// A key that the tables of the broker's keys describe.
-    Own(&'static Key<Config>),
+    Own(&'static ConfigKey<Config>),
     /// A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`. The table of the
     /// topics' keys describes it.
-    TopicDefault(&'static Key<TopicConfig>),
+    TopicDefault(&'static ConfigKey<TopicConfig>),
 }
 
 /// Returns all configuration keys of the broker.
@@ -155,7 +155,7 @@ pub fn is_secret(name: &str) -> bool {
 /// Returns whether the values of the broker key `name` are passwords or private keys. Other than [`is_secret`], it is exact, but only for keys
 /// that Ottla knows.
 pub fn is_password(name: &str) -> bool {
-    find_for_listener(name).is_some_and(|key| key.info().kind == Kind::Password)
+    find_for_listener(name).is_some_and(|key| key.info().kind == ConfigType::Password)
 }
 
 /// Returns `<key>` for a name `listener.name.<listener>.<key>`, which sets a key for a single listener. Returns other names
@@ -190,11 +190,11 @@ pub fn split_listener(name: &str) -> Option<(&str, &str)> {
 
 impl BrokerKey {
     /// Returns the properties of the broker's key, such as its name and type.
-    pub fn info(&self) -> KeyInfo {
+    pub fn info(&self) -> ConfigKeyInfo {
         match self {
             BrokerKey::Own(key) => key.info,
             BrokerKey::TopicDefault(key) => {
-                KeyInfo { name: key.info.synonym, synonym: "", scope: Scope::ClusterWide, ..key.info }
+                ConfigKeyInfo { name: key.info.synonym, synonym: "", scope: UpdateMode::ClusterWide, ..key.info }
             }
         }
     }
@@ -219,7 +219,7 @@ impl BrokerKey {
     }
 
     /// Checks `value` and stores it in `config`. Returns `None`, or the reason why the configuration key has no effect in Ottla.
-    pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, Rejection> {
+    pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
             BrokerKey::Own(key) => key.apply(config, value),
             BrokerKey::TopicDefault(key) => key.apply(&mut config.topic_defaults, value),
@@ -228,7 +228,8 @@ impl BrokerKey {
 
     /// Returns whether Ottla obeys the configuration key at startup only, even where Kafka allows changes at run time.
     pub fn is_read_at_start(&self) -> bool {
-        let BrokerKey::Own(Key { info: KeyInfo { name, .. }, support: Support::Obeyed(_) }) = self else {
+        let BrokerKey::Own(ConfigKey { info: ConfigKeyInfo { name, .. }, support: KeySupport::Obeyed(_) }) = self
+        else {
             return false;
         };
         let mut at_run_time = [

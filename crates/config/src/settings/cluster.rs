@@ -14,18 +14,18 @@ use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of a node as a member of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cluster {
+pub struct ClusterConfig {
     /// The roles that this node may take (`process.roles`); both without the key.
-    pub roles: Roles,
+    pub roles: ProcessRoles,
     /// The id of this node, if the operator set it (`node.id` or `broker.id`). With `None`, a node that joins a cluster gets its id
     /// from the cluster, and one that founds a cluster has [`Config::node_id`](crate::Config::node_id).
     pub node_id: Option<BrokerId>,
     /// The nodes at which this one looks for its cluster (`--join`, or `controller.quorum.voters` and
     /// `controller.quorum.bootstrap.servers`). This node may be among them.
-    pub named: Vec<NamedNode>,
-    /// The protocol with which this node connects to the nodes in [`Cluster::named`].
+    pub named: Vec<SeedNode>,
+    /// The protocol with which this node connects to the nodes in [`ClusterConfig::named`].
     pub named_protocol: SecurityProtocol,
-    /// The name of the listener whose settings apply to connections to the nodes in [`Cluster::named`]. This node may not have such a
+    /// The name of the listener whose settings apply to connections to the nodes in [`ClusterConfig::named`]. This node may not have such a
     /// listener itself.
     pub named_listener: String,
     /// `true` with `--cluster`: this node takes other nodes on a network address.
@@ -42,12 +42,12 @@ pub struct Cluster {
     /// (`metadata.log.max.record.bytes.between.snapshots`).
     pub checkpoint_after_bytes: u64,
     /// The times of the protocol between nodes.
-    pub times: Times,
+    pub times: ClusterTimeouts,
 }
 
 /// The roles that a node may take in its cluster. At least one of them is `true`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Roles {
+pub struct ProcessRoles {
     /// `true` if the node stores partitions and serves clients.
     pub broker: bool,
     /// `true` if the node may become a controller, which decides on the cluster metadata.
@@ -56,7 +56,7 @@ pub struct Roles {
 
 /// A node that the settings name, at which a starting node looks for its cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NamedNode {
+pub struct SeedNode {
     /// The id that `controller.quorum.voters` gives to the node; `None` for an address alone.
     pub id: Option<BrokerId>,
     /// The address at which the node listens.
@@ -65,7 +65,7 @@ pub struct NamedNode {
 
 /// The times of the protocol between nodes. Each is at least one millisecond.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Times {
+pub struct ClusterTimeouts {
     /// The time between two heartbeats of a broker to the active controller (`broker.heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
     /// The time without a heartbeat after which the active controller fences a broker (`broker.session.timeout.ms`).
@@ -82,10 +82,10 @@ pub struct Times {
     pub metadata_retry_backoff: Duration,
 }
 
-impl Default for Cluster {
-    fn default() -> Cluster {
-        Cluster {
-            roles: Roles { broker: true, controller: true },
+impl Default for ClusterConfig {
+    fn default() -> ClusterConfig {
+        ClusterConfig {
+            roles: ProcessRoles { broker: true, controller: true },
             node_id: None,
             named: Vec::new(),
             named_protocol: SecurityProtocol::Plaintext,
@@ -95,15 +95,15 @@ impl Default for Cluster {
             listener_between_brokers: "PLAINTEXT".to_owned(),
             has_controlled_shutdown: true,
             checkpoint_after_bytes: 8 << 20,
-            times: Times::default(),
+            times: ClusterTimeouts::default(),
         }
     }
 }
 
-impl Default for Times {
+impl Default for ClusterTimeouts {
     /// Returns Kafka's defaults.
-    fn default() -> Times {
-        Times {
+    fn default() -> ClusterTimeouts {
+        ClusterTimeouts {
             heartbeat_interval: Duration::from_secs(2),
             session_timeout: Duration::from_secs(9),
             suspects_silent: true,
@@ -115,7 +115,7 @@ impl Default for Times {
     }
 }
 
-impl Times {
+impl ClusterTimeouts {
     /// Returns a warning for the operator if a broker would be fenced between two of its heartbeats.
     pub(crate) fn warning(&self) -> Option<String> {
         let (interval, timeout) = (self.heartbeat_interval.as_millis(), self.session_timeout.as_millis());
@@ -130,21 +130,21 @@ impl Times {
 
 /// The values of the configuration keys that name other nodes, as they were set.
 #[derive(Debug, Clone, Default)]
-pub struct NamingKeys {
+pub struct InterNodeKeys {
     /// The value of `controller.quorum.bootstrap.servers`; empty if it is not set.
-    pub bootstrap: Vec<NamedNode>,
+    pub bootstrap: Vec<SeedNode>,
     /// The value of `controller.quorum.voters`, without entries that have no real address; empty if it is not set.
-    pub voters: Vec<NamedNode>,
+    pub voters: Vec<SeedNode>,
     /// The value of `inter.broker.listener.name`; `None` if it is not set.
     pub listener_between_brokers: Option<String>,
     /// The value of `security.inter.broker.protocol`.
     pub protocol_between_brokers: SecurityProtocol,
 }
 
-impl NamingKeys {
+impl InterNodeKeys {
     /// Returns all nodes that the keys name, each address once.
-    pub fn named(&self) -> Vec<NamedNode> {
-        let mut named: Vec<NamedNode> = Vec::new();
+    pub fn named(&self) -> Vec<SeedNode> {
+        let mut named: Vec<SeedNode> = Vec::new();
         // Voters go first, so that an address in both keys keeps its id.
         for node in self.voters.iter().chain(&self.bootstrap) {
             if !named.iter().any(|other| other.address == node.address) {
@@ -175,31 +175,31 @@ impl NamingKeys {
 }
 
 /// Parses `process.roles`, whose words were checked before. Refuses an empty list.
-pub fn roles(value: &str) -> Result<Roles, InvalidValue> {
+pub fn roles(value: &str) -> Result<ProcessRoles, InvalidValue> {
     let has = |role| value.split(',').any(|word| word.trim() == role);
     match (has("broker"), has("controller")) {
         (false, false) => Err(InvalidValue::new("a role is needed: broker, controller, or both")),
-        (broker, controller) => Ok(Roles { broker, controller }),
+        (broker, controller) => Ok(ProcessRoles { broker, controller }),
     }
 }
 
 /// Parses a list of `HOST:PORT`, such as the value of `controller.quorum.bootstrap.servers`.
-pub fn addresses(value: &str) -> Result<Vec<NamedNode>, InvalidValue> {
+pub fn addresses(value: &str) -> Result<Vec<SeedNode>, InvalidValue> {
     let parse = |entry: &str| {
         let address =
             Endpoint::parse(entry).ok_or_else(|| InvalidValue::new(format!("expected HOST:PORT, not {entry}")))?;
-        Ok(NamedNode { id: None, address })
+        Ok(SeedNode { id: None, address })
     };
     entries(value).map(parse).collect()
 }
 
 /// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0, by which
 /// Kafka names voters whose address isn't known yet.
-pub fn voters(value: &str) -> Result<Vec<NamedNode>, InvalidValue> {
+pub fn voters(value: &str) -> Result<Vec<SeedNode>, InvalidValue> {
     let parse = |entry: &str| {
         let (id, address) = entry.split_once('@')?;
         let id: i32 = id.trim().parse().ok().filter(|id| *id >= 0)?;
-        Some(NamedNode { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
+        Some(SeedNode { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
     };
     let parsed = entries(value)
         .map(|entry| parse(entry).ok_or_else(|| InvalidValue::new(format!("expected ID@HOST:PORT, not {entry}"))));
@@ -213,11 +213,11 @@ pub fn period(value: &str) -> Result<Duration, InvalidValue> {
 }
 
 /// Returns the addresses of `--join`.
-pub fn joined(addresses: &[String]) -> Result<Vec<NamedNode>, ConfigError> {
+pub fn joined(addresses: &[String]) -> Result<Vec<SeedNode>, ConfigError> {
     let parse = |address: &String| {
         let parsed =
             Endpoint::parse(address).ok_or_else(|| ConfigError::invalid("--join", address, "expected HOST:PORT"));
-        Ok(NamedNode { id: None, address: parsed? })
+        Ok(SeedNode { id: None, address: parsed? })
     };
     addresses.iter().map(parse).collect()
 }

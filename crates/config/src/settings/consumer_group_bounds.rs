@@ -3,7 +3,7 @@
 
 /// The smallest and the largest value that a consumer group may set for one of its settings, both included, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Bounds {
+pub struct ValueRange {
     /// The smallest value that a group may set, in milliseconds, from `group.consumer.min.*`.
     pub least: i64,
     /// The largest value that a group may set, in milliseconds, from `group.consumer.max.*`.
@@ -12,29 +12,29 @@ pub struct Bounds {
 
 /// The values that the operator allows single consumer groups to set for themselves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ConsumerBounds {
+pub struct ConsumerGroupBounds {
     /// The smallest and largest `consumer.session.timeout.ms` that a group may set.
-    pub session_timeout: Bounds,
+    pub session_timeout: ValueRange,
     /// The smallest and largest `consumer.heartbeat.interval.ms` that a group may set.
-    pub heartbeat_interval: Bounds,
+    pub heartbeat_interval: ValueRange,
     /// The smallest and largest `consumer.assignment.interval.ms` that a group may set.
-    pub assignment_interval: Bounds,
+    pub assignment_interval: ValueRange,
 }
 
-impl Default for ConsumerBounds {
-    fn default() -> ConsumerBounds {
-        ConsumerBounds {
-            session_timeout: Bounds { least: 45_000, most: 60_000 },
-            heartbeat_interval: Bounds { least: 5_000, most: 15_000 },
-            assignment_interval: Bounds { least: 0, most: 15_000 },
+impl Default for ConsumerGroupBounds {
+    fn default() -> ConsumerGroupBounds {
+        ConsumerGroupBounds {
+            session_timeout: ValueRange { least: 45_000, most: 60_000 },
+            heartbeat_interval: ValueRange { least: 5_000, most: 15_000 },
+            assignment_interval: ValueRange { least: 0, most: 15_000 },
         }
     }
 }
 
-impl ConsumerBounds {
+impl ConsumerGroupBounds {
     /// Returns the bounds of a consumer group's key, which is given without its prefix `consumer.`; `None` for a key without
     /// bounds.
-    pub fn of(&self, setting: &str) -> Option<Bounds> {
+    pub fn of(&self, setting: &str) -> Option<ValueRange> {
         match setting {
             "session.timeout.ms" => Some(self.session_timeout),
             "heartbeat.interval.ms" => Some(self.heartbeat_interval),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use coordinator::{MigrationPolicy, Settings};
 use record::Compression;
 
-use super::consumer_group_bounds::{Bounds, ConsumerBounds};
+use super::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
 use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
@@ -15,7 +15,7 @@ pub struct GroupsConfig {
     /// The settings by which the coordinator decides: time-outs, intervals, limits and assignors.
     pub settings: Settings,
     /// The values that a consumer group may set for itself.
-    pub consumer_bounds: ConsumerBounds,
+    pub consumer_bounds: ConsumerGroupBounds,
     /// The number of partitions of `__consumer_offsets` (`offsets.topic.num.partitions`).
     pub partitions: i32,
     /// The number of replicas of `__consumer_offsets`, never more than there are brokers (`offsets.topic.replication.factor`).
@@ -32,7 +32,7 @@ impl Default for GroupsConfig {
     fn default() -> GroupsConfig {
         GroupsConfig {
             settings: Settings::default(),
-            consumer_bounds: ConsumerBounds::default(),
+            consumer_bounds: ConsumerGroupBounds::default(),
             partitions: 50,
             replication_factor: 3,
             segment_bytes: 100 << 20,
@@ -50,7 +50,7 @@ impl GroupsConfig {
         let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
         let (session, heartbeat) = (millis(consumer.session_timeout), millis(consumer.heartbeat_interval));
         let key = |setting: &str| format!("group.consumer.{setting}");
-        for (setting, value, Bounds { least, most }) in [
+        for (setting, value, ValueRange { least, most }) in [
             ("session.timeout.ms", session, bounds.session_timeout),
             ("heartbeat.interval.ms", heartbeat, bounds.heartbeat_interval),
             ("assignment.interval.ms", millis(consumer.assignment_interval), bounds.assignment_interval),

@@ -7,7 +7,7 @@ use crate::error::FileError;
 
 /// The file with Java's login configuration (`java.security.auth.login.config`). `Debug` shows only the path.
 #[derive(Clone)]
-pub struct LoginFile {
+pub struct JaasFile {
     /// The path of the JAAS file.
     pub path: String,
     /// The text of the file, or the reason why it can't be read. As in Kafka, the error counts only for a listener
@@ -19,7 +19,7 @@ pub struct LoginFile {
 
 /// A user of SCRAM that a new cluster begins with. `Debug` doesn't show the password.
 #[derive(Clone, PartialEq, Eq)]
-pub struct FirstUser {
+pub struct InitialScramUser {
     /// The mechanism by which the user logs in, such as `SCRAM-SHA-512`.
     pub mechanism: String,
     /// The name of the user.
@@ -28,13 +28,13 @@ pub struct FirstUser {
     pub password: String,
 }
 
-impl fmt::Debug for LoginFile {
+impl fmt::Debug for JaasFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("LoginFile").field("path", &self.path).finish_non_exhaustive()
     }
 }
 
-impl fmt::Debug for FirstUser {
+impl fmt::Debug for InitialScramUser {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("FirstUser").field("name", &self.name).finish_non_exhaustive()
     }

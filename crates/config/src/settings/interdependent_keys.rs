@@ -4,14 +4,14 @@ use std::path::PathBuf;
 
 use record::BrokerId;
 
-use super::cluster::NamingKeys;
+use super::cluster::InterNodeKeys;
 use super::listener::ListenerKeys;
 use super::topic::TopicConfig;
 
 /// The values of configuration keys that depend on each other, as they were set; `None` for keys that weren't. `Config::load`
 /// combines them when it has read all sources.
 #[derive(Debug, Clone, Default)]
-pub struct Unresolved {
+pub struct InterdependentKeys {
     /// The value of `broker.id`, the older name of `node.id`; `None` if it is -1 or not set.
     pub broker_id: Option<BrokerId>,
     /// The value of `log.dir`, the log directories if `log.dirs` isn't set; `None` if `log.dir` isn't set either.
@@ -24,15 +24,15 @@ pub struct Unresolved {
     /// The values of `listeners` and of the keys that refer to its names.
     pub listeners: ListenerKeys,
     /// The values of the keys that name other nodes, and the listener for them.
-    pub naming: NamingKeys,
+    pub naming: InterNodeKeys,
     /// The times that Kafka has under several keys with different units, such as `log.retention.ms` and `log.retention.hours`.
-    pub times: Times,
+    pub times: LogTimeKeys,
 }
 
 /// The times that Kafka has under several keys, such as `log.retention.ms` and `log.retention.hours`, all converted to
 /// milliseconds. The key with the finest unit counts.
 #[derive(Debug, Clone, Default)]
-pub struct Times {
+pub struct LogTimeKeys {
     /// The time for which records are kept, in milliseconds, from `log.retention.ms`; -1 for no limit, `None` if the key isn't
     /// set.
     pub retention_ms: Option<i64>,
@@ -60,7 +60,7 @@ pub struct Times {
     pub flush_scheduler_ms: Option<i64>,
 }
 
-impl Times {
+impl LogTimeKeys {
     /// Replaces values in `defaults`, the settings for topics without own values, by the times that the operator set for the
     /// broker.
     pub fn apply(&self, defaults: &mut TopicConfig) {

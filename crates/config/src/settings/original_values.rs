@@ -1,4 +1,4 @@
-//! [`Originals`]: the values of configuration keys, as the operator wrote them.
+//! [`OriginalValues`]: the values of configuration keys, as the operator wrote them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,9 +6,9 @@ use std::ops::{Deref, DerefMut};
 
 /// The values of configuration keys, as the operator wrote them. `Debug` shows only the keys, because values may be passwords.
 #[derive(Clone, Default)]
-pub struct Originals(BTreeMap<String, String>);
+pub struct OriginalValues(BTreeMap<String, String>);
 
-impl Deref for Originals {
+impl Deref for OriginalValues {
     type Target = BTreeMap<String, String>;
 
     fn deref(&self) -> &BTreeMap<String, String> {
@@ -16,13 +16,13 @@ impl Deref for Originals {
     }
 }
 
-impl DerefMut for Originals {
+impl DerefMut for OriginalValues {
     fn deref_mut(&mut self) -> &mut BTreeMap<String, String> {
         &mut self.0
     }
 }
 
-impl fmt::Debug for Originals {
+impl fmt::Debug for OriginalValues {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.keys()).finish()
     }

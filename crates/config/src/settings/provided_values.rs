@@ -1,4 +1,4 @@
-//! [`Provided`]: the settings with values of config providers, which no text may show.
+//! [`ProvidedValues`]: the settings with values of config providers, which no text may show.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,9 +7,9 @@ use crate::error::{ConfigError, HIDDEN};
 
 /// The values that config providers have filled in, by configuration key. `Debug` shows only the keys.
 #[derive(Clone, Default)]
-pub struct Provided(BTreeMap<String, Vec<String>>);
+pub struct ProvidedValues(BTreeMap<String, Vec<String>>);
 
-impl Provided {
+impl ProvidedValues {
     /// Notes that the value of `key` contains `values`.
     pub fn add(&mut self, key: &str, values: Vec<String>) {
         if !values.is_empty() {
@@ -50,7 +50,7 @@ impl Provided {
     }
 }
 
-impl fmt::Debug for Provided {
+impl fmt::Debug for ProvidedValues {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.0.keys()).finish()
     }

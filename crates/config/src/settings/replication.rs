@@ -17,7 +17,7 @@ pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 
 /// The settings of replication between brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Replication {
+pub struct ReplicationConfig {
     /// The number of threads that copy partitions from other brokers (`num.replica.fetchers`).
     pub threads: usize,
     /// The number of bytes of one partition that a follower fetches at a time (`replica.fetch.max.bytes`).
@@ -27,7 +27,7 @@ pub struct Replication {
     /// The number of bytes of records for which a follower's fetch waits (`replica.fetch.min.bytes`).
     pub min_bytes: u32,
     /// The longest time that a follower's fetch waits for records (`replica.fetch.wait.max.ms`). At most half of
-    /// [`Replication::max_lag`] and less than [`Replication::response_timeout`].
+    /// [`ReplicationConfig::max_lag`] and less than [`ReplicationConfig::response_timeout`].
     pub max_wait: Duration,
     /// The longest pause between a failed fetch of a follower and the next one (`replica.fetch.backoff.ms`).
     pub backoff: Duration,
@@ -70,10 +70,10 @@ pub enum ThrottledReplicas {
     Listed(Vec<(PartitionIndex, BrokerId)>),
 }
 
-impl Default for Replication {
+impl Default for ReplicationConfig {
     /// Returns Kafka's defaults.
-    fn default() -> Replication {
-        Replication {
+    fn default() -> ReplicationConfig {
+        ReplicationConfig {
             threads: 1,
             partition_max_bytes: 1 << 20,
             response_max_bytes: 10 << 20,
@@ -98,7 +98,7 @@ impl Default for ThrottledRates {
     }
 }
 
-impl Replication {
+impl ReplicationConfig {
     /// Shortens the wait of a follower's fetch if it is too long for the other settings: followers that have all records would
     /// lose their connection, or count as out of sync. Returns a warning for the operator then.
     pub(crate) fn limit_wait(&mut self) -> Option<String> {

@@ -54,7 +54,7 @@ pub struct TopicConfig {
     /// (`segment.jitter.ms`).
     pub segment_jitter_ms: i64,
     /// The ways in which old records are removed: by age and size, by compaction, or both (`cleanup.policy`).
-    pub cleanup: Cleanup,
+    pub cleanup: CleanupPolicy,
     /// The times that decide when a compacted topic loses records (`min.compaction.lag.ms`, `max.compaction.lag.ms`,
     /// `delete.retention.ms`).
     pub compaction: CompactionRules,
@@ -91,7 +91,7 @@ impl Default for TopicConfig {
             flush_ms: i64::MAX,
             segment_ms: 7 * DAY_MS,
             segment_jitter_ms: 0,
-            cleanup: Cleanup::default(),
+            cleanup: CleanupPolicy::default(),
             compaction: CompactionRules { min_lag_ms: 0, max_lag_ms: i64::MAX, delete_retention_ms: DAY_MS },
             min_dirty_ratio: 0.5,
             producer_id_expiration_ms: DAY_MS,
@@ -150,23 +150,23 @@ impl TopicConfig {
 /// The policies in a topic's `cleanup.policy`, by which old records are removed. With neither policy, the log keeps every record
 /// (KIP-1161).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Cleanup {
+pub struct CleanupPolicy {
     /// `true` with the policy `delete`: the log removes the oldest records by `retention.ms` and `retention.bytes`.
     pub deletes: bool,
     /// `true` with the policy `compact`: every record must have a key, and the log keeps only the last record of each key.
     pub compacts: bool,
 }
 
-impl Default for Cleanup {
+impl Default for CleanupPolicy {
     fn default() -> Self {
-        Cleanup { deletes: true, compacts: false }
+        CleanupPolicy { deletes: true, compacts: false }
     }
 }
 
-impl Cleanup {
+impl CleanupPolicy {
     /// Parses a valid value of `cleanup.policy`, a list of policies that may be empty.
-    pub(crate) fn of(policies: &str) -> Cleanup {
+    pub(crate) fn of(policies: &str) -> CleanupPolicy {
         let has = |policy| policies.split(',').any(|entry| entry.trim() == policy);
-        Cleanup { deletes: has("delete"), compacts: has("compact") }
+        CleanupPolicy { deletes: has("delete"), compacts: has("compact") }
     }
 }

@@ -17,20 +17,20 @@ use regex::Regex;
 use crate::error::InvalidValue;
 use crate::file_format::properties;
 use crate::settings::listener::entries;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 
 const KEY: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 
 /// The config providers that the settings declare.
-pub struct Providers<'s> {
+pub struct ConfigProviders<'s> {
     /// The values of `config.providers` and of the keys below it.
     declared: BTreeMap<String, String>,
-    sources: &'s Sources,
+    sources: &'s StartupSources,
 }
 
 /// A value whose placeholders are filled.
-pub struct Filled {
+pub struct FilledValue {
     /// The whole value.
     pub value: String,
     /// The parts of the value that come from providers.
@@ -42,19 +42,19 @@ pub fn is_key(key: &str) -> bool {
     key.strip_prefix(KEY).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-impl<'s> Providers<'s> {
+impl<'s> ConfigProviders<'s> {
     /// Returns the providers that `values` declare. They read the variables and files of `sources`.
-    pub fn new(values: &BTreeMap<String, String>, sources: &'s Sources) -> Providers<'s> {
+    pub fn new(values: &BTreeMap<String, String>, sources: &'s StartupSources) -> ConfigProviders<'s> {
         let declared = values.iter().filter(|(key, _)| is_key(key));
-        Providers { declared: declared.map(|(key, value)| (key.clone(), value.clone())).collect(), sources }
+        ConfigProviders { declared: declared.map(|(key, value)| (key.clone(), value.clone())).collect(), sources }
     }
 
     /// Fills all placeholders in `value`. What a provider returns is not searched for further ones.
     ///
     /// # Errors
     /// A placeholder can't be filled. The text names the cause, and no provided value.
-    pub fn fill(&self, value: &str) -> Result<Filled, InvalidValue> {
-        let (mut filled, mut rest) = (Filled { value: String::new(), provided: Vec::new() }, value);
+    pub fn fill(&self, value: &str) -> Result<FilledValue, InvalidValue> {
+        let (mut filled, mut rest) = (FilledValue { value: String::new(), provided: Vec::new() }, value);
         while let Some((before, after)) = rest.split_once("${") {
             let Some((inside, after)) = after.split_once('}') else { break };
             filled.value.push_str(before);

@@ -1,4 +1,4 @@
-//! [`Files`]: access to the files that settings name, such as those with passwords.
+//! [`FileReader`]: access to the files that settings name, such as those with passwords.
 
 use std::io;
 use std::path::Path;
@@ -7,16 +7,16 @@ use std::sync::Arc;
 use crate::error::FileError;
 use crate::file_format::text_encoding;
 
-type Read = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
+type ReadFileFn = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
 
 /// The files that settings may name. With the default, no file exists.
 #[derive(Clone, Default)]
-pub struct Files(Option<Arc<Read>>);
+pub struct FileReader(Option<Arc<ReadFileFn>>);
 
-impl Files {
+impl FileReader {
     /// Returns the files whose content `read` returns.
-    pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> Files {
-        Files(Some(Arc::new(read)))
+    pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> FileReader {
+        FileReader(Some(Arc::new(read)))
     }
 
     /// Returns whether there is a file at `path`. One that can't be read counts, so that its error is reported.

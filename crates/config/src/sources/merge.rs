@@ -13,11 +13,11 @@ use crate::error::{ConfigError, HIDDEN};
 use crate::file_format::properties;
 use crate::keys;
 use crate::settings::authorization;
-use crate::settings::initial_credentials::{FirstUser, LoginFile};
+use crate::settings::initial_credentials::{InitialScramUser, JaasFile};
 use crate::settings::listener::ListenerKeys;
-use crate::settings::provided_values::Provided;
-use crate::sources::Sources;
-use crate::sources::config_providers::{self, Providers};
+use crate::settings::provided_values::ProvidedValues;
+use crate::sources::StartupSources;
+use crate::sources::config_providers::{self, ConfigProviders};
 use crate::sources::environment::{self, bitnami, container_defaults, jaas_file, keystore_variables};
 
 /// Invisible characters that are removed around a configuration key: the byte-order mark, which joined files have in
@@ -26,11 +26,11 @@ const INVISIBLE: [char; 4] = ['\u{feff}', '\u{200b}', '\u{200c}', '\u{200d}'];
 
 /// The values of all sources, not checked yet. Without `Debug`, because they may have passwords.
 #[derive(Default)]
-pub struct Gathered {
+pub struct MergedValues {
     /// The value of each key that is set.
     pub values: BTreeMap<String, String>,
     /// The keys with values of config providers.
-    pub provided: Provided,
+    pub provided: ProvidedValues,
     /// The keys with placeholders that can't be filled, each with its error.
     pub unreadable: BTreeMap<String, ConfigError>,
     /// The warnings for the operator.
@@ -38,9 +38,9 @@ pub struct Gathered {
     /// `true` if the operator has chosen the listeners with their protocols. `--listen` chooses only an address.
     pub has_own_listeners: bool,
     /// The JAAS file that the variables name.
-    pub login_file: Option<LoginFile>,
+    pub login_file: Option<JaasFile>,
     /// The users of SCRAM that the variables give to a new cluster.
-    pub first_users: Vec<FirstUser>,
+    pub first_users: Vec<InitialScramUser>,
     /// The keys whose values are those of the file.
     of_file: BTreeSet<String>,
 }
@@ -49,42 +49,42 @@ pub struct Gathered {
 ///
 /// # Errors
 /// A file has a wrong line, or a variable can't be obeyed.
-pub fn gather(sources: &Sources) -> Result<Gathered, ConfigError> {
-    let mut gathered = Gathered::default();
+pub fn merge(sources: &StartupSources) -> Result<MergedValues, ConfigError> {
+    let mut merged = MergedValues::default();
     let mounted = container_defaults::mounted_file(sources)?;
     if let Some((name, text)) = sources.file.as_ref().or(mounted.as_ref()) {
-        gathered.add_file(name, text)?;
+        merged.add_file(name, text)?;
     }
     let replacing =
         mounted.filter(|(name, _)| container_defaults::replaces_variables(name) && bitnami::is_used(sources));
     let has_variables = sources.obeys_variables() && replacing.is_none();
-    gathered.warnings.extend(replacing.map(|(name, _)| {
+    merged.warnings.extend(replacing.map(|(name, _)| {
         format!("variables set no configuration keys, because {name} is mounted, as in Bitnami's image")
     }));
     if has_variables {
-        environment::settings(sources)?.iter().for_each(|(key, value)| gathered.add(key, value));
+        environment::settings(sources)?.iter().for_each(|(key, value)| merged.add(key, value));
     }
-    gathered.add_overrides(sources)?;
+    merged.add_overrides(sources)?;
     // Any source may declare the providers, so placeholders are filled when all are read.
-    let providers = Providers::new(&gathered.values, sources);
-    gathered.fill_placeholders(&providers);
+    let providers = ConfigProviders::new(&merged.values, sources);
+    merged.fill_placeholders(&providers);
 
-    let is_set = |key| gathered.values.get(key).is_some_and(|value| !value.is_empty());
+    let is_set = |key| merged.values.get(key).is_some_and(|value| !value.is_empty());
     // Noted before a container's defaults are added, which are no choice of the operator.
-    gathered.has_own_listeners = is_set("listeners") || (sources.is_container && is_set("advertised.listeners"));
+    merged.has_own_listeners = is_set("listeners") || (sources.is_container && is_set("advertised.listeners"));
     if sources.is_container {
-        gathered.warnings.extend(container_defaults::add_defaults(sources, &mut gathered.values));
+        merged.warnings.extend(container_defaults::add_defaults(sources, &mut merged.values));
     }
     if sources.obeys_variables() {
-        gathered.login_file = jaas_file::login_file(sources, bitnami::login_file(sources));
+        merged.login_file = jaas_file::login_file(sources, bitnami::login_file(sources));
     }
     if has_variables {
-        gathered.add_protection(sources, &providers)?;
+        merged.add_protection(sources, &providers)?;
     }
-    Ok(gathered)
+    Ok(merged)
 }
 
-impl Gathered {
+impl MergedValues {
     fn add_file(&mut self, name: &str, text: &str) -> Result<(), ConfigError> {
         for (key, value) in properties::parse(name, text)? {
             match may_be_key(&key) {
@@ -101,7 +101,7 @@ impl Gathered {
 
     /// Adds the values of `--set`. Refuses listeners that lose protection by them: a command that was written for an
     /// open broker must not undo the variables.
-    fn add_overrides(&mut self, sources: &Sources) -> Result<(), ConfigError> {
+    fn add_overrides(&mut self, sources: &StartupSources) -> Result<(), ConfigError> {
         let (had_tls, had_sasl) = self.has_tls_and_sasl(sources);
         sources.overrides.iter().for_each(|(key, value)| self.add(key, value));
         let (has_tls, has_sasl) = self.has_tls_and_sasl(sources);
@@ -118,7 +118,7 @@ impl Gathered {
     }
 
     /// Returns whether any listener has TLS, and whether any has SASL, by the values so far and the options.
-    fn has_tls_and_sasl(&self, sources: &Sources) -> (bool, bool) {
+    fn has_tls_and_sasl(&self, sources: &StartupSources) -> (bool, bool) {
         let protocols = ListenerKeys::of(&self.values).protocols();
         let has_tls = sources.encrypt || protocols.values().any(|protocol| protocol.is_encrypted());
         (has_tls, sources.authenticate || protocols.values().any(|protocol| protocol.has_sasl()))
@@ -130,7 +130,7 @@ impl Gathered {
     }
 
     /// Fills the placeholders in the values of known keys. Other keys belong to plug-ins, whose secrets aren't read.
-    fn fill_placeholders(&mut self, providers: &Providers<'_>) {
+    fn fill_placeholders(&mut self, providers: &ConfigProviders<'_>) {
         let is_known = |key: &str| keys::find_for_listener(key).is_some() || authorization::is_key(key);
         for (key, value) in self.values.iter_mut().filter(|(key, _)| is_known(key) && !config_providers::is_key(key)) {
             match providers.fill(value) {
@@ -152,7 +152,7 @@ impl Gathered {
     }
 
     /// Adds the keystores and logins that the scripts of the images derive from their own variables.
-    fn add_protection(&mut self, sources: &Sources, providers: &Providers<'_>) -> Result<(), ConfigError> {
+    fn add_protection(&mut self, sources: &StartupSources, providers: &ConfigProviders<'_>) -> Result<(), ConfigError> {
         let (has_tls, has_sasl) = self.has_tls_and_sasl(sources);
         if has_tls {
             keystore_variables::add_stores(sources, &mut self.values)?;

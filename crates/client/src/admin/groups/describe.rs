@@ -9,7 +9,7 @@ use wire::messages::describe_groups::{
     DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroup, DescribedGroupMember,
 };
 
-use crate::coordinator::{Coordinator, assigned_in, subscribed_in};
+use crate::coordinator::{CoordinatorClient, assigned_in, subscribed_in};
 use crate::{Admin, Broker, CallError, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// A group with its state and its members, as [`Admin::describe_groups`] returns it.
@@ -144,7 +144,7 @@ fn refused<T>(outcome: Result<T, RequestError>) -> Result<Result<T, Refusal>, Re
     }
 }
 
-fn no_answer(coordinator: &Coordinator) -> Refusal {
+fn no_answer(coordinator: &CoordinatorClient) -> Refusal {
     Refusal { subject: coordinator.subject(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message: None }
 }
 

@@ -14,7 +14,7 @@ fn wanted(partition: i32, offset: i64) -> FetchTarget {
 }
 
 /// Returns the session id and the epoch of the planned request, the partitions that it names, and those that it removes.
-fn said(plan: &SessionRequest) -> (i32, i32, Vec<i32>, Vec<i32>) {
+fn said(plan: &FetchSessionRequest) -> (i32, i32, Vec<i32>, Vec<i32>) {
     let named = plan.named.iter().map(|wanted| wanted.partition.0).collect();
     let forgotten = plan.forgotten.iter().map(|forgotten| forgotten.partition.0).collect();
     (plan.id, plan.epoch, named, forgotten)
@@ -22,7 +22,7 @@ fn said(plan: &SessionRequest) -> (i32, i32, Vec<i32>, Vec<i32>) {
 
 #[test]
 fn without_a_session_every_request_names_all_partitions() {
-    let mut session = Session::default();
+    let mut session = FetchSession::default();
     for _ in 0..3 {
         assert_eq!(said(&session.plan(&[wanted(0, 0), wanted(1, 0)])), (0, 0, vec![0, 1], vec![]));
         session.answered(0);
@@ -31,7 +31,7 @@ fn without_a_session_every_request_names_all_partitions() {
 
 #[test]
 fn within_a_session_only_changed_partitions_are_named() {
-    let mut session = Session::default();
+    let mut session = FetchSession::default();
     session.plan(&[wanted(0, 0), wanted(1, 0), wanted(2, 0)]);
     session.answered(7);
     assert_eq!(said(&session.plan(&[wanted(0, 0), wanted(1, 5), wanted(3, 0)])), (7, 1, vec![1, 3], vec![2]));
@@ -44,14 +44,14 @@ fn within_a_session_only_changed_partitions_are_named() {
 
 #[test]
 fn the_request_number_after_the_highest_is_one() {
-    let mut session = Session { id: 7, epoch: i32::MAX, kept: HashMap::new() };
+    let mut session = FetchSession { id: 7, epoch: i32::MAX, kept: HashMap::new() };
     session.answered(7);
     assert_eq!(session.epoch, 1);
 }
 
 #[test]
 fn a_session_that_the_broker_has_lost_is_replaced() {
-    let mut session = Session::default();
+    let mut session = FetchSession::default();
     session.plan(&[wanted(0, 0)]);
     session.answered(7);
     session.plan(&[wanted(0, 1)]);
@@ -63,10 +63,11 @@ fn a_session_that_the_broker_has_lost_is_replaced() {
 #[test]
 fn a_session_with_a_wrong_request_number_is_replaced() {
     for lose in [
-        (|session: &mut Session| assert!(session.refused(ErrorCode::INVALID_FETCH_SESSION_EPOCH))) as fn(&mut Session),
+        (|session: &mut FetchSession| assert!(session.refused(ErrorCode::INVALID_FETCH_SESSION_EPOCH)))
+            as fn(&mut FetchSession),
         |session| session.failed(),
     ] {
-        let mut session = Session::default();
+        let mut session = FetchSession::default();
         session.plan(&[wanted(0, 0)]);
         session.answered(7);
         session.plan(&[wanted(0, 1), wanted(1, 0)]);
@@ -79,7 +80,7 @@ fn a_session_with_a_wrong_request_number_is_replaced() {
 
 #[test]
 fn a_session_that_the_broker_has_ended_is_not_continued() {
-    let mut session = Session::default();
+    let mut session = FetchSession::default();
     session.plan(&[wanted(0, 0)]);
     session.answered(7);
     session.plan(&[wanted(0, 0)]);
@@ -89,7 +90,7 @@ fn a_session_that_the_broker_has_ended_is_not_continued() {
 
 #[test]
 fn a_topic_with_a_new_id_starts_a_new_session() {
-    let mut session = Session::default();
+    let mut session = FetchSession::default();
     session.plan(&[wanted(0, 9), wanted(1, 9)]);
     session.answered(7);
     let again = FetchTarget { topic_id: Uuid([1; 16]), ..wanted(0, 0) };

@@ -40,10 +40,10 @@ fn subscriptions_of_all_versions_are_decoded() {
 fn truncated_bytes_and_wrong_lengths_are_rejected() {
     let whole = subscription().encode();
     for len in 0..whole.len() {
-        assert_eq!(MemberSubscription::decode(&whole[..len]), Err(InvalidMetadata), "{len}");
+        assert_eq!(MemberSubscription::decode(&whole[..len]), Err(InvalidMemberMetadata), "{len}");
     }
-    assert_eq!(MemberSubscription::decode(&[0, 0, 0x7f, 0xff, 0xff, 0xff]), Err(InvalidMetadata));
-    assert_eq!(decode_assignment(&[0xff, 0xff, 0, 0, 0, 0]), Err(InvalidMetadata));
+    assert_eq!(MemberSubscription::decode(&[0, 0, 0x7f, 0xff, 0xff, 0xff]), Err(InvalidMemberMetadata));
+    assert_eq!(decode_assignment(&[0xff, 0xff, 0, 0, 0, 0]), Err(InvalidMemberMetadata));
 }
 
 #[test]

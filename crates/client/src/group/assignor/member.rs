@@ -5,13 +5,13 @@ use crate::{PartitionIndex, TopicPartition};
 
 /// A member of a classic group, with what the assignment needs: its ids and its subscription.
 #[derive(Clone, Debug)]
-pub(crate) struct Member {
+pub(crate) struct SubscribedMember {
     pub(crate) id: String,
     pub(crate) instance_id: Option<String>,
     pub(crate) subscription: MemberSubscription,
 }
 
-impl Member {
+impl SubscribedMember {
     /// Returns the key by which the members are sorted before partitions are assigned. Static members come first, ordered by
     /// instance id, which stays the same when they restart.
     pub(super) fn rank(&self) -> (bool, &str, &str) {

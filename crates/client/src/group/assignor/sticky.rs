@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::member::{Member, named};
+use super::member::{SubscribedMember, named};
 use crate::TopicPartition;
 use crate::coordinator::member_metadata::{decode_cooperative, decode_sticky};
 
 /// The partitions that a member says it has, and the generation of the group in which it got them.
-type Claims = (Vec<TopicPartition>, i32);
+type ClaimedPartitions = (Vec<TopicPartition>, i32);
 
 /// Returns the partitions that a member with the assignor `sticky` says it has, from its user data; none if they cannot be
 /// decoded.
-pub(super) fn remembered(member: &Member) -> Claims {
+pub(super) fn remembered(member: &SubscribedMember) -> ClaimedPartitions {
     let user_data = member.subscription.user_data.as_deref();
     user_data.and_then(|bytes| decode_sticky(bytes).ok()).unwrap_or((Vec::new(), -1))
 }
 
 /// Returns the partitions that a member with the assignor `cooperative-sticky` says it has.
-pub(super) fn owned(member: &Member) -> Claims {
+pub(super) fn owned(member: &SubscribedMember) -> ClaimedPartitions {
     let subscription = &member.subscription;
     let told = || subscription.user_data.as_deref().and_then(|bytes| decode_cooperative(bytes).ok());
     let generation = if subscription.generation >= 0 { subscription.generation } else { told().unwrap_or(-1) };
@@ -26,7 +26,10 @@ pub(super) fn owned(member: &Member) -> Claims {
 
 /// Removes from the assignment `wanted` the partitions that another member still owns. That member gives them up and joins again,
 /// and only then they are assigned (KIP-429).
-pub(super) fn held_back(members: &[&Member], mut wanted: Vec<Vec<TopicPartition>>) -> Vec<Vec<TopicPartition>> {
+pub(super) fn held_back(
+    members: &[&SubscribedMember],
+    mut wanted: Vec<Vec<TopicPartition>>,
+) -> Vec<Vec<TopicPartition>> {
     let mut owners: HashMap<&TopicPartition, Vec<usize>> = HashMap::new();
     for (index, member) in members.iter().enumerate() {
         member.subscription.owned.iter().for_each(|partition| owners.entry(partition).or_default().push(index));
@@ -55,12 +58,12 @@ struct StickyAssignment {
     load: Vec<usize>,
 }
 
-/// Assigns all partitions to `members`, which are in the order of [`Member::rank`]. `claims` returns the partitions that a member
+/// Assigns all partitions to `members`, which are in the order of [`SubscribedMember::rank`]. `claims` returns the partitions that a member
 /// says it has; it keeps them if possible.
 pub(super) fn assign(
-    members: &[&Member],
+    members: &[&SubscribedMember],
     counts: &BTreeMap<String, i32>,
-    claims: fn(&Member) -> Claims,
+    claims: fn(&SubscribedMember) -> ClaimedPartitions,
 ) -> Vec<Vec<TopicPartition>> {
     let mut assignment = StickyAssignment::new(members, counts);
     assignment.keep(members, claims);
@@ -74,7 +77,7 @@ pub(super) fn assign(
 }
 
 impl StickyAssignment {
-    fn new(members: &[&Member], counts: &BTreeMap<String, i32>) -> StickyAssignment {
+    fn new(members: &[&SubscribedMember], counts: &BTreeMap<String, i32>) -> StickyAssignment {
         let (mut partitions, mut topic_of, mut readers) = (Vec::new(), Vec::new(), Vec::new());
         for (topic, &count) in counts {
             let of_topic: Vec<usize> = (0..members.len()).filter(|&index| members[index].reads(topic)).collect();
@@ -98,7 +101,7 @@ impl StickyAssignment {
 
     /// Leaves the partitions that a member claims with that member. Of two members that claim the same partition, the one with
     /// the later generation gets it; with equal generations neither does.
-    fn keep(&mut self, members: &[&Member], claims: fn(&Member) -> Claims) {
+    fn keep(&mut self, members: &[&SubscribedMember], claims: fn(&SubscribedMember) -> ClaimedPartitions) {
         let numbers: HashMap<TopicPartition, usize> = self.partitions.iter().cloned().zip(0..).collect();
         let mut best: Vec<Option<(i32, Option<usize>)>> = vec![None; self.partitions.len()];
         for (index, member) in members.iter().enumerate() {

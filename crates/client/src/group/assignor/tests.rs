@@ -7,10 +7,10 @@ use crate::coordinator::member_metadata::{MemberSubscription, encode_cooperative
 
 const ALL: [Assignor; 4] = [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky];
 
-fn member(id: &str, topics: &[&str]) -> Member {
+fn member(id: &str, topics: &[&str]) -> SubscribedMember {
     let topics = topics.iter().map(|&topic| topic.to_owned()).collect();
     let subscription = MemberSubscription { topics, generation: -1, ..MemberSubscription::default() };
-    Member { id: id.to_owned(), instance_id: None, subscription }
+    SubscribedMember { id: id.to_owned(), instance_id: None, subscription }
 }
 
 fn counts(counts: &[(&str, i32)]) -> BTreeMap<String, i32> {
@@ -41,7 +41,8 @@ fn range_and_round_robin_assign_as_in_java() {
 /// Static members are sorted by instance id, so the assignment stays the same when one returns under another member id (KIP-345).
 #[test]
 fn static_members_come_first_in_the_order_of_their_instance_ids() {
-    let named = |id: &str, instance: &str| Member { instance_id: Some(instance.to_owned()), ..member(id, &["a"]) };
+    let named =
+        |id: &str, instance: &str| SubscribedMember { instance_id: Some(instance.to_owned()), ..member(id, &["a"]) };
     let members = [member("0", &["a"]), named("9", "x"), named("8", "y")];
     assert_eq!(shown(&assign(Assignor::Range, &members, &counts(&[("a", 3)]))), "0: a2, 8: a1, 9: a0");
 }
@@ -101,7 +102,7 @@ fn cooperative_members_get_no_partition_that_another_owns() {
 
 /// A group for tests that changes at random, step by step, and whose members report their last assignment.
 struct Group {
-    members: Vec<Member>,
+    members: Vec<SubscribedMember>,
     counts: BTreeMap<String, i32>,
     next: u32,
 }
@@ -223,7 +224,7 @@ fn sticky_takes_partitions_only_from_members_above_their_share() {
 
 #[test]
 fn ten_thousand_partitions_are_assigned_to_a_thousand_members_quickly() {
-    let members: Vec<Member> = (0..1_000).map(|index| member(&format!("m{index:04}"), &["t"])).collect();
+    let members: Vec<SubscribedMember> = (0..1_000).map(|index| member(&format!("m{index:04}"), &["t"])).collect();
     for assignor in ALL {
         let assigned = assign(assignor, &members, &counts(&[("t", 10_000)]));
         assert!(assigned.values().all(|partitions| partitions.len() == 10), "{assignor:?}");

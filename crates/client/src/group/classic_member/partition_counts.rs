@@ -6,12 +6,12 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::ClassicMember;
-use crate::group::assignor::Member;
+use crate::group::assignor::SubscribedMember;
 use crate::group::member_common::MembershipEnd;
 use crate::{Client, ErrorCode, Refusal, RequestError};
 
 /// The number of partitions of each topic.
-type Counts = BTreeMap<String, i32>;
+type PartitionCounts = BTreeMap<String, i32>;
 
 /// The longest time until the partitions of topics are counted again if the metadata of some was not ready.
 const UNSETTLED_MAX_AGE: Duration = Duration::from_secs(1);
@@ -19,7 +19,7 @@ const UNSETTLED_MAX_AGE: Duration = Duration::from_secs(1);
 impl ClassicMember {
     /// Returns the number of partitions of each topic that `members` subscribe to, from which this member computes the assignment
     /// for all. Retries as long as necessary, and sends heartbeats meanwhile.
-    pub(super) async fn count(&mut self, members: &[Member]) -> Result<BTreeMap<String, i32>, MembershipEnd> {
+    pub(super) async fn count(&mut self, members: &[SubscribedMember]) -> Result<BTreeMap<String, i32>, MembershipEnd> {
         let topics: BTreeSet<&str> =
             members.iter().flat_map(|member| member.subscription.topics.iter().map(String::as_str)).collect();
         let topics: Vec<&str> = topics.into_iter().collect();
@@ -61,7 +61,11 @@ impl ClassicMember {
 
 /// Requests the number of partitions of each topic once, for the member that computes the assignment for all. A topic whose
 /// metadata is not ready keeps its number in `last`; the returned `bool` is `true` if there is no such topic.
-async fn counts(client: &Client, topics: &[&str], last: &Counts) -> Result<(Counts, bool), RequestError> {
+async fn counts(
+    client: &Client,
+    topics: &[&str],
+    last: &PartitionCounts,
+) -> Result<(PartitionCounts, bool), RequestError> {
     let answered = client.metadata(Some(topics), false).await?;
     let is_settled = !answered.has_unready_topics();
     let told = answered.topics.into_iter().map(|(name, topic)| (name, topic.map(|topic| topic.partitions.len())));
@@ -71,8 +75,12 @@ async fn counts(client: &Client, topics: &[&str], last: &Counts) -> Result<(Coun
 /// Returns the number of partitions of each topic, from the topics' metadata `told`, for the leader of a classic group, which
 /// computes the assignment. A missing topic has none. A topic that is not ready keeps its number in `last`, because all members
 /// wait for the assignment.
-fn count(topics: &[&str], told: impl Iterator<Item = (String, Result<usize, Refusal>)>, last: &Counts) -> Counts {
-    let mut counts: Counts = topics.iter().map(|&topic| (topic.to_owned(), 0)).collect();
+fn count(
+    topics: &[&str],
+    told: impl Iterator<Item = (String, Result<usize, Refusal>)>,
+    last: &PartitionCounts,
+) -> PartitionCounts {
+    let mut counts: PartitionCounts = topics.iter().map(|&topic| (topic.to_owned(), 0)).collect();
     for (name, topic) in told {
         let is_gone = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         let count = match topic {
@@ -100,7 +108,7 @@ mod tests {
             (None, Some(2), 0),
         ];
         for (told, last, expected) in rows {
-            let last: Counts = last.into_iter().map(|count| ("t".to_owned(), count)).collect();
+            let last: PartitionCounts = last.into_iter().map(|count| ("t".to_owned(), count)).collect();
             let told = told.into_iter().map(|told| ("t".to_owned(), told));
             assert_eq!(count(&["t"], told, &last)["t"], expected);
         }

@@ -7,8 +7,8 @@ fn of(partition: i32) -> TopicPartition {
 
 fn assigned(partitions: &[i32]) -> MemberState {
     let mut state = MemberState::default();
-    state.announce(Change::Assign(partitions.iter().map(|&partition| (of(partition), None)).collect()));
-    assert!(matches!(state.next_step(), Some(CallerStep::Add(_))));
+    state.announce(AssignmentChange::Assign(partitions.iter().map(|&partition| (of(partition), None)).collect()));
+    assert!(matches!(state.next_step(), Some(RebalanceStep::Add(_))));
     state
 }
 
@@ -19,19 +19,19 @@ fn owned(state: &MemberState) -> Vec<i32> {
 #[test]
 fn partitions_are_owned_once_the_caller_has_taken_them() {
     let mut state = MemberState::default();
-    state.announce(Change::Assign(vec![(of(0), None)]));
+    state.announce(AssignmentChange::Assign(vec![(of(0), None)]));
     assert_eq!((owned(&state), state.settle()), (vec![], false));
-    assert_eq!(state.next_step(), Some(CallerStep::Add(vec![(of(0), None)])));
+    assert_eq!(state.next_step(), Some(RebalanceStep::Add(vec![(of(0), None)])));
     assert_eq!((owned(&state), state.settle(), state.next_step()), (vec![0], true, None));
 }
 
 #[test]
 fn a_revocation_is_announced_and_takes_effect_with_the_next_call() {
     let mut state = assigned(&[0, 1]);
-    state.announce(Change::Revoke(vec![of(1)]));
-    assert_eq!(state.next_step(), Some(CallerStep::Announce(vec![of(1)])));
+    state.announce(AssignmentChange::Revoke(vec![of(1)]));
+    assert_eq!(state.next_step(), Some(RebalanceStep::Announce(vec![of(1)])));
     assert_eq!((owned(&state), state.settle()), (vec![0, 1], false), "the caller may commit now");
-    assert_eq!(state.next_step(), Some(CallerStep::GiveUp(vec![of(1)])));
+    assert_eq!(state.next_step(), Some(RebalanceStep::GiveUp(vec![of(1)])));
     state.queue_commit([(of(1), Offset(5).into())], None);
     state.give_up();
     assert_eq!(
@@ -50,21 +50,21 @@ fn a_revocation_is_announced_and_takes_effect_with_the_next_call() {
 #[test]
 fn lost_partitions_are_not_owned_when_the_caller_gets_the_event() {
     let mut state = assigned(&[0, 1]);
-    state.announce(Change::Revoke(vec![of(1)]));
+    state.announce(AssignmentChange::Revoke(vec![of(1)]));
     assert!(state.next_step().is_some());
-    state.announce(Change::Lose(vec![of(0), of(1)]));
+    state.announce(AssignmentChange::Lose(vec![of(0), of(1)]));
     state.give_up();
     assert!(!state.settle(), "giving up one change does not complete the other");
-    assert_eq!(state.next_step(), Some(CallerStep::Drop(vec![of(0), of(1)])));
+    assert_eq!(state.next_step(), Some(RebalanceStep::Drop(vec![of(0), of(1)])));
     assert_eq!((owned(&state), state.settle()), (vec![], true));
 }
 
 #[test]
 fn an_assignment_that_the_caller_never_took_owns_nothing() {
     let mut state = assigned(&[0]);
-    state.announce(Change::Assign(vec![(of(1), None)]));
-    state.announce(Change::Lose(vec![of(0)]));
-    assert_eq!(state.next_step(), Some(CallerStep::Drop(vec![of(0)])));
+    state.announce(AssignmentChange::Assign(vec![(of(1), None)]));
+    state.announce(AssignmentChange::Lose(vec![of(0)]));
+    assert_eq!(state.next_step(), Some(RebalanceStep::Drop(vec![of(0)])));
     assert_eq!(owned(&state), [0; 0]);
 }
 
@@ -91,11 +91,11 @@ fn an_offset_queued_before_its_partition_was_given_up_is_not_committed() {
     state.queue_commit([(of(0), Offset(1).into()), (of(1), Offset(1).into())], None);
     let commits = state.take_commits().unwrap();
     assert!(commits.offsets.iter().all(|(partition, left)| state.may_commit(partition, left)));
-    state.announce(Change::Lose(vec![of(1)]));
+    state.announce(AssignmentChange::Lose(vec![of(1)]));
     state.next_step();
     let may: Vec<bool> = commits.offsets.iter().map(|(partition, left)| state.may_commit(partition, left)).collect();
     assert_eq!(may, [true, false]);
-    state.announce(Change::Assign(vec![(of(1), None)]));
+    state.announce(AssignmentChange::Assign(vec![(of(1), None)]));
     state.next_step();
     assert!(!state.may_commit(&of(1), &commits.offsets[&of(1)]), "another member may have read it meanwhile");
 }
@@ -145,7 +145,7 @@ fn a_failed_offset_counts_as_uncommitted_until_it_is_queued_again() {
     assert_eq!(uncommitted(&state), [false; 3]);
     assert_eq!(state.take_commits().unwrap().offsets.len(), 2);
     state.committed([of(0), of(2)], &refused());
-    state.announce(Change::Lose(vec![of(0)]));
+    state.announce(AssignmentChange::Lose(vec![of(0)]));
     state.next_step();
     assert_eq!(uncommitted(&state), [false, false, true], "offsets of lost partitions are not committed again");
 }
@@ -190,7 +190,7 @@ fn a_revocation_waits_for_earlier_commits_and_not_for_later_ones() {
             left(&mut state, 1, 5);
             assert!(state.take_commits().is_some());
         }
-        state.announce(Change::Revoke(vec![of(1)]));
+        state.announce(AssignmentChange::Revoke(vec![of(1)]));
         state.next_step();
         if is_left {
             left(&mut state, 1, 6);
@@ -213,14 +213,14 @@ fn a_revocation_waits_for_earlier_commits_and_not_for_later_ones() {
 #[test]
 fn an_assignment_can_be_withdrawn_until_the_caller_has_taken_it() {
     let mut state = assigned(&[0]);
-    state.announce(Change::Assign(vec![(of(1), None)]));
+    state.announce(AssignmentChange::Assign(vec![(of(1), None)]));
     assert!(state.withdraw());
     assert_eq!((state.next_step(), state.settle(), owned(&state)), (None, true, vec![0]));
-    state.announce(Change::Assign(vec![(of(1), None)]));
+    state.announce(AssignmentChange::Assign(vec![(of(1), None)]));
     state.next_step();
     assert!(!state.withdraw());
     assert_eq!(owned(&state), [0, 1]);
-    state.announce(Change::Revoke(vec![of(1)]));
+    state.announce(AssignmentChange::Revoke(vec![of(1)]));
     assert!(!state.withdraw(), "only partitions to add can be withdrawn");
 }
 
@@ -229,17 +229,17 @@ fn partitions_that_were_given_up_are_not_announced_as_lost() {
     // The number of steps that the caller has made with the revocation of partition 1, and the partitions that it then loses.
     for (steps, expected) in [(0, vec![of(0), of(1)]), (1, vec![of(0), of(1)]), (2, vec![of(0)])] {
         let mut state = assigned(&[0, 1]);
-        state.announce(Change::Revoke(vec![of(1)]));
+        state.announce(AssignmentChange::Revoke(vec![of(1)]));
         (0..steps).for_each(|_| drop(state.next_step()));
         left(&mut state, 1, 5);
         if steps == 2 {
             state.give_up();
         }
         assert!(state.lose_all(false));
-        assert_eq!(state.next_step(), Some(CallerStep::Drop(expected)), "{steps}");
+        assert_eq!(state.next_step(), Some(RebalanceStep::Drop(expected)), "{steps}");
     }
     assert!(!MemberState::default().lose_all(false), "no partition is left to announce");
     let mut state = MemberState::default();
     assert!(state.lose_all(true));
-    assert_eq!(state.next_step(), Some(CallerStep::Drop(vec![])));
+    assert_eq!(state.next_step(), Some(RebalanceStep::Drop(vec![])));
 }

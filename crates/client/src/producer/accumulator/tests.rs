@@ -9,8 +9,8 @@ use crate::producer::Delivered;
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };
 
-fn queues(config: &ProducerConfig) -> Queues {
-    let mut queues = Queues::new(config);
+fn queues(config: &ProducerConfig) -> RecordAccumulator {
+    let mut queues = RecordAccumulator::new(config);
     queues.update_topic(&topic("t", 2));
     queues.set_identity(IDENTITY);
     queues
@@ -29,14 +29,14 @@ fn topic(name: &str, count: i32) -> Topic {
     Topic { name: name.to_owned(), id: TopicId::ZERO, is_internal: false, partitions }
 }
 
-fn push(queues: &mut Queues, partition: i32, value: &[u8], now: Instant) -> AppendedRecord {
+fn push(queues: &mut RecordAccumulator, partition: i32, value: &[u8], now: Instant) -> AppendedRecord {
     let record = ProducerRecord { partition: Some(PartitionIndex(partition)), ..ProducerRecord::to("t").value(value) };
     queues.push(&NewRecord { record: &record, timestamp: Timestamp(1), len: record.len(), now }, || 0).unwrap()
 }
 
-fn stored(base_offset: i64) -> Result<Stored, SendError> {
+fn stored(base_offset: i64) -> Result<StoredBatch, SendError> {
     let append_time = Timestamp::NONE;
-    Ok(Stored { partition: PartitionIndex(1), base_offset: Some(Offset(base_offset)), append_time })
+    Ok(StoredBatch { partition: PartitionIndex(1), base_offset: Some(Offset(base_offset)), append_time })
 }
 
 #[test]

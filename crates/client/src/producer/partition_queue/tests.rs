@@ -1,7 +1,7 @@
 use record::{BatchHeader, Offset, PartitionIndex, ProducerEpoch};
 
 use super::*;
-use crate::producer::delivery::Stored;
+use crate::producer::delivery::StoredBatch;
 
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };
@@ -29,28 +29,28 @@ impl Bench {
         self.queue.seal();
     }
 
-    fn take(&mut self) -> Option<Batch> {
+    fn take(&mut self) -> Option<ProducerBatch> {
         let mut batch = self.queue.take_ready(self.now, &self.settings, Some(IDENTITY))?;
         batch.build();
         Some(batch)
     }
 
     /// Adds `count` batches to the queue and takes them, as if they were sent.
-    fn taken(&mut self, count: usize) -> Vec<Batch> {
+    fn taken(&mut self, count: usize) -> Vec<ProducerBatch> {
         (0..count).for_each(|_| self.push());
         (0..count).map(|_| self.take().expect("the next batch is ready")).collect()
     }
 }
 
 /// Returns the epoch and the sequence number in the bytes of a batch, and checks its checksum.
-fn number(batch: &Batch) -> (i16, i32) {
+fn number(batch: &ProducerBatch) -> (i16, i32) {
     let parsed = record::Batch::parse(batch.bytes()).unwrap();
     assert!(parsed.crc_ok());
     let BatchHeader { producer_epoch, base_sequence, .. } = *parsed.header();
     (producer_epoch.0, base_sequence)
 }
 
-fn numbers(batches: &[Batch]) -> Vec<(i16, i32)> {
+fn numbers(batches: &[ProducerBatch]) -> Vec<(i16, i32)> {
     batches.iter().map(number).collect()
 }
 
@@ -122,7 +122,7 @@ fn batches_after_one_that_the_broker_lost_in_a_power_failure_are_renumbered() {
 }
 
 /// Adds a batch of four records of 50 bytes each to the queue, and takes it, as if it was sent.
-fn batch_of_four(bench: &mut Bench) -> (Batch, Vec<Delivery>) {
+fn batch_of_four(bench: &mut Bench) -> (ProducerBatch, Vec<Delivery>) {
     bench.settings.batch_bytes = 600;
     let deliveries = (0..4_u8).map(|value| {
         let value = [value; 50];
@@ -135,7 +135,7 @@ fn batch_of_four(bench: &mut Bench) -> (Batch, Vec<Delivery>) {
 }
 
 /// Returns the first byte of each record's value in the batch.
-fn values(batch: &Batch) -> Vec<u8> {
+fn values(batch: &ProducerBatch) -> Vec<u8> {
     let (parsed, mut scratch) = (record::Batch::parse(batch.bytes()).unwrap(), Vec::new());
     let records = parsed.records(&record::Limits::default(), &mut scratch).unwrap();
     records.map(|record| record.unwrap().value.unwrap()[0]).collect()
@@ -159,7 +159,7 @@ async fn the_parts_of_a_split_batch_keep_its_order_and_its_numbers() {
             assert!(bench.take().is_none(), "the parts go one by one");
             bench.queue.finish(&part, true);
             let (partition, base_offset) = (PartitionIndex(0), Some(Offset(offset)));
-            part.complete(Ok(Stored { partition, base_offset, append_time: Timestamp::NONE }));
+            part.complete(Ok(StoredBatch { partition, base_offset, append_time: Timestamp::NONE }));
             parts.push(part);
         }
         assert_eq!(numbers(&parts), [(0, 0), (0, 2)]);

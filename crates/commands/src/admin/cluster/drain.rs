@@ -7,11 +7,11 @@ use client::{
 };
 use serde_json::json;
 
-use super::node_statuses::Answers;
-use crate::failure::{Failure, Kind};
-use crate::output::Output;
+use super::node_statuses::NodeStatuses;
+use crate::failure::{CommandError, FailureKind};
+use crate::output::OutputFormat;
 use crate::output::formatting::plural;
-use crate::replicas::placement::{CORDONED, Placement};
+use crate::replicas::placement::{CORDONED, ReplicaPlacer};
 use crate::replicas::reassignment;
 
 /// The help text below the options of the command.
@@ -28,7 +28,7 @@ const ROUNDS_MAX: usize = 5;
 
 /// Move all partitions of a node to the others, so that the node can be removed
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct DrainArgs {
     /// Id of the node; `ottla cluster` lists all nodes
     #[arg(value_name = "NODE")]
     node: i32,
@@ -41,18 +41,28 @@ pub struct Args {
 }
 
 /// Empties the node, or cancels that.
-pub async fn run(args: &Args, admin: &Admin, answers: &Answers, output: Output) -> Result<(), Failure> {
+pub async fn run(
+    args: &DrainArgs,
+    admin: &Admin,
+    answers: &NodeStatuses,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let id = BrokerId(args.node);
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
     let Some(mut node) = known else {
-        return Err(Failure::of(Kind::Existence, format!("the cluster has no node {id}")));
+        return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no node {id}")));
     };
     // A dead node is fenced only when its session has ended.
     node.is_fenced |= answers.is_silent(id);
     if args.cancel { cancel(&node, admin, output).await } else { drain(&node, args.no_wait, admin, output).await }
 }
 
-async fn drain(node: &RegisteredBroker, no_wait: bool, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn drain(
+    node: &RegisteredBroker,
+    no_wait: bool,
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let id = node.broker.id;
     let mut partitions = begin(node, admin).await?;
     for _ in 0..ROUNDS_MAX {
@@ -65,7 +75,7 @@ async fn drain(node: &RegisteredBroker, no_wait: bool, admin: &Admin, output: Ou
             reassignment::wait(admin, &partitions, output.json).await?;
         }
         let unfinished = Some("the drain has begun: run the command again to finish it, or with --cancel");
-        let rest = async { Plan::new(id, admin).await?.carry_out(admin).await };
+        let rest = async { DrainPlan::new(id, admin).await?.carry_out(admin).await };
         partitions = rest.await.map_err(|failure| failure.with_hint(unfinished))?;
         if partitions.is_empty() {
             let text =
@@ -73,13 +83,15 @@ async fn drain(node: &RegisteredBroker, no_wait: bool, admin: &Admin, output: Ou
             return Ok(output.line(&text, &json!({"node": id.0, "moving": 0}))?);
         }
     }
-    Err(Failure::failed(format!("node {id} still has partitions, because moves were cancelled or new partitions came")))
+    Err(CommandError::failed(format!(
+        "node {id} still has partitions, because moves were cancelled or new partitions came"
+    )))
 }
 
 /// Cordons the node and begins the moves, and returns the partitions that leave it. After a refusal nothing is changed.
-async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
+async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
     let id = node.broker.id;
-    let plan = Plan::new(id, admin).await?;
+    let plan = DrainPlan::new(id, admin).await?;
     // A fenced node cannot change its configs.
     if node.is_fenced {
         return plan.carry_out(admin).await;
@@ -100,20 +112,20 @@ async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartit
 }
 
 /// The moves that empty a node.
-struct Plan {
+struct DrainPlan {
     /// The partitions that are leaving the node already.
     leaving: Vec<TopicPartition>,
     /// The other partitions of the node, each with another broker in the node's place.
     targets: Vec<(TopicPartition, Vec<BrokerId>)>,
 }
 
-impl Plan {
+impl DrainPlan {
     /// Chooses brokers for the partitions of node `id`, and changes nothing. Fails if there are too few brokers, or if
     /// only partitions without a leader are left. Those don't keep the others from getting their replicas back.
-    async fn new(id: BrokerId, admin: &Admin) -> Result<Plan, Failure> {
+    async fn new(id: BrokerId, admin: &Admin) -> Result<DrainPlan, CommandError> {
         let leaving = leaving(id, admin).await?;
         let is_leaving: HashSet<&TopicPartition> = leaving.iter().collect();
-        let mut placement = Placement::load(admin).await?;
+        let mut placement = ReplicaPlacer::load(admin).await?;
         let (mut targets, mut alone) = (Vec::new(), 0);
         for topic in admin.list_topics().await? {
             for partition in topic.partitions.iter().filter(|partition| partition.replicas.contains(&id)) {
@@ -128,7 +140,7 @@ impl Plan {
                 let Some(replicas) = placement.replaced(&partition.replicas, id) else {
                     let replicas = plural(partition.replicas.len() as u64, "replica");
                     let (others, remedy) = (placement.brokers_without(id) as u64, placement.remedy(id));
-                    return Err(Failure::failed(format!(
+                    return Err(CommandError::failed(format!(
                         "{named} has {replicas}, but only {} can take them: {remedy}, or lower the number with \
                          `ottla topic replicas`",
                         plural(others, "other node")
@@ -143,13 +155,13 @@ impl Plan {
                 "no other replica of {alone} is in sync: start node {id} again, go on without its records with \
                  `ottla cluster elect`, or delete the topics"
             );
-            return Err(Failure::failed(text));
+            return Err(CommandError::failed(text));
         }
-        Ok(Plan { leaving, targets })
+        Ok(DrainPlan { leaving, targets })
     }
 
     /// Begins the moves, and returns all partitions that are leaving the node.
-    async fn carry_out(self, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
+    async fn carry_out(self, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
         reassignment::begin(admin, &self.targets).await?;
         Ok(self.leaving.into_iter().chain(self.targets.into_iter().map(|(partition, _)| partition)).collect())
     }
@@ -161,7 +173,7 @@ async fn leaving(id: BrokerId, admin: &Admin) -> Result<Vec<TopicPartition>, Req
     Ok(moving.filter(|found| found.removing.contains(&id)).map(|found| found.partition).collect())
 }
 
-async fn cancel(node: &RegisteredBroker, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn cancel(node: &RegisteredBroker, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let id = node.broker.id;
     let resource = ConfigResource::Broker(id);
     let configs = if node.is_fenced { Vec::new() } else { admin.describe_configs(&resource).await? };
@@ -179,7 +191,9 @@ async fn cancel(node: &RegisteredBroker, admin: &Admin, output: Output) -> Resul
         let outcomes = admin.cancel_reassignments(&leaving).await?;
         let refusals = outcomes.into_iter().filter_map(|(_, outcome)| outcome.err());
         // A move may have ended meanwhile.
-        Failure::of_all(refusals.filter(|one| one.code != ErrorCode::NO_REASSIGNMENT_IN_PROGRESS).map(Failure::from))?;
+        CommandError::of_all(
+            refusals.filter(|one| one.code != ErrorCode::NO_REASSIGNMENT_IN_PROGRESS).map(CommandError::from),
+        )?;
     }
     if let Some(change) = &change {
         admin.alter_configs(&resource, change).await?;

@@ -3,9 +3,9 @@
 use client::{Admin, BrokerId, ErrorCode, TopicPartition};
 use serde_json::json;
 
-use crate::failure::{Failure, Kind};
+use crate::failure::{CommandError, FailureKind};
 use crate::input::confirmation::confirm;
-use crate::output::Output;
+use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 
 /// The largest number of partitions in one request, which is below the limit of brokers.
@@ -23,7 +23,7 @@ A node of Ottla that returns moves them to the directory `quarantine` of its log
 
 /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct ElectLeadersArgs {
     /// Only the partitions of this topic; may be repeated
     #[arg(long = "topic", value_name = "TOPIC")]
     topics: Vec<String>,
@@ -33,7 +33,7 @@ pub struct Args {
 }
 
 /// Holds an unclean election in each partition without a leader. Fails if any is left without one.
-pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &ElectLeadersArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let leaderless = leaderless(args, admin).await?;
     if !leaderless.is_empty() {
         let count = plural(leaderless.len() as u64, "partition");
@@ -50,7 +50,7 @@ pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failu
                 Err(refusal) if refusal.code == ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE => {
                     refused.push(partition.to_string());
                 }
-                Err(refusal) => return Err(Failure::failed(refusal)),
+                Err(refusal) => return Err(CommandError::failed(refusal)),
             }
         }
     }
@@ -65,14 +65,14 @@ pub async fn run(args: &Args, admin: &Admin, output: Output) -> Result<(), Failu
     let Some(first) = refused.first() else { return Ok(()) };
     let count = plural(refused.len() as u64, "partition");
     let hint = Some("start a node that has them; if one has just started, run the command again");
-    Err(Failure::failed(format!("no running node is ready to lead {count}, such as {first}")).with_hint(hint))
+    Err(CommandError::failed(format!("no running node is ready to lead {count}, such as {first}")).with_hint(hint))
 }
 
 /// Returns the partitions without a leader, of the topics that `args` name.
-async fn leaderless(args: &Args, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
+async fn leaderless(args: &ElectLeadersArgs, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
     let topics = admin.list_topics().await?;
     if let Some(unknown) = args.topics.iter().find(|name| topics.iter().all(|topic| topic.name != **name)) {
-        return Err(Failure::of(Kind::Existence, format!("the cluster has no topic {unknown:?}")));
+        return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no topic {unknown:?}")));
     }
     let mut leaderless = Vec::new();
     for topic in topics.iter().filter(|topic| args.topics.is_empty() || args.topics.contains(&topic.name)) {

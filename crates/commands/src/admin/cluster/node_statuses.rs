@@ -17,7 +17,7 @@ const ELECTION_MAX: Duration = Duration::from_secs(6);
 
 /// The latest result of asking one node for its status.
 #[derive(Debug, Clone)]
-pub enum Answer {
+pub enum StatusResponse {
     /// The node has neither answered nor refused the connection yet.
     Pending,
     /// Nobody answers at the node's address, or a node of another cluster does.
@@ -30,22 +30,22 @@ pub enum Answer {
 
 /// A node that the command asks.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct PolledNode {
     /// The address at which the node is asked.
     pub address: Address,
     /// `false` for a fenced broker, for whose answer the command waits only briefly.
     pub is_expected: bool,
     /// The latest answer of the node.
-    pub answer: Answer,
+    pub answer: StatusResponse,
 }
 
 /// The answers of all nodes, by node id.
 #[derive(Debug, Default)]
-pub struct Answers(pub BTreeMap<BrokerId, Asked>);
+pub struct NodeStatuses(pub BTreeMap<BrokerId, PolledNode>);
 
 /// The state of the quorum, as far as the answers of the nodes tell it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum QuorumVerdict {
     /// More answers are needed, or newer ones.
     Open,
     /// The node is in contact with an active controller, or may be and doesn't tell.
@@ -54,12 +54,12 @@ pub enum Verdict {
     NoQuorum,
 }
 
-impl Asked {
+impl PolledNode {
     /// Returns the node's description of its cluster; `None` if it has given none.
     pub fn description(&self) -> Option<&NodeDescription> {
         match &self.answer {
-            Answer::Described(description) => Some(description),
-            Answer::Pending | Answer::Silent | Answer::Running => None,
+            StatusResponse::Described(description) => Some(description),
+            StatusResponse::Pending | StatusResponse::Silent | StatusResponse::Running => None,
         }
     }
 
@@ -69,7 +69,7 @@ impl Asked {
     }
 }
 
-impl Answers {
+impl NodeStatuses {
     /// Returns the status of one node; `None` if it has told none.
     pub fn status(&self, id: BrokerId) -> Option<&NodeStatus> {
         self.0.get(&id)?.status()
@@ -77,7 +77,7 @@ impl Answers {
 
     /// Returns the statuses that nodes have told, in the order of their ids.
     pub fn statuses(&self) -> impl Iterator<Item = &NodeStatus> {
-        self.0.values().filter_map(Asked::status)
+        self.0.values().filter_map(PolledNode::status)
     }
 
     /// Returns the status of the node with the newest metadata. A node that is starting comes last.
@@ -87,7 +87,7 @@ impl Answers {
 
     /// Returns whether the node was asked and has not answered.
     pub fn is_silent(&self, id: BrokerId) -> bool {
-        self.0.get(&id).is_some_and(|asked| matches!(asked.answer, Answer::Pending | Answer::Silent))
+        self.0.get(&id).is_some_and(|asked| matches!(asked.answer, StatusResponse::Pending | StatusResponse::Silent))
     }
 
     /// Returns the voters of the quorum with their addresses; none if no node tells them.
@@ -102,21 +102,22 @@ impl Answers {
     }
 
     /// Decides on the state of the quorum, `elapsed` after the command began to ask.
-    pub fn verdict(&self, elapsed: Duration) -> Verdict {
-        let is_awaited = |asked: &&Asked| asked.is_expected || elapsed < FENCED_SILENT_AFTER;
+    pub fn verdict(&self, elapsed: Duration) -> QuorumVerdict {
+        let is_awaited = |asked: &&PolledNode| asked.is_expected || elapsed < FENCED_SILENT_AFTER;
         // A fenced node is most likely down, and must not delay the command.
-        let is_complete = self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, Answer::Pending));
+        let is_complete =
+            self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, StatusResponse::Pending));
         let (lack_majority, has_noticed) = (self.lack_majority(), elapsed >= NOTICED_AFTER);
         let untold = self.0.iter().find(|(_, asked)| asked.description().is_some_and(|told| told.status.is_none()));
         let source = self.in_contact().or(untold.map(|(id, _)| *id).filter(|_| !lack_majority));
         match source {
             // The silent voters may have failed a moment ago. Or only this command can't reach them.
-            Some(_) if lack_majority && !has_noticed => Verdict::Open,
-            Some(id) if is_complete || elapsed >= SILENT_AFTER => Verdict::AskNode(id),
-            Some(_) => Verdict::Open,
-            None if lack_majority && is_complete => Verdict::NoQuorum,
-            None if !has_noticed || (!lack_majority && self.may_be_electing()) => Verdict::Open,
-            None => Verdict::NoQuorum,
+            Some(_) if lack_majority && !has_noticed => QuorumVerdict::Open,
+            Some(id) if is_complete || elapsed >= SILENT_AFTER => QuorumVerdict::AskNode(id),
+            Some(_) => QuorumVerdict::Open,
+            None if lack_majority && is_complete => QuorumVerdict::NoQuorum,
+            None if !has_noticed || (!lack_majority && self.may_be_electing()) => QuorumVerdict::Open,
+            None => QuorumVerdict::NoQuorum,
         }
     }
 
@@ -141,14 +142,18 @@ mod tests {
 
     /// Returns the verdict after `millis` in a cluster of three voters. Each node is `pending`, `silent`, `old` (it
     /// tells no status), or its active controller and the age of its metadata in seconds, such as `1/0` and `-/9`.
-    fn verdict(nodes: [&str; 3], millis: u64) -> Verdict {
+    fn verdict(nodes: [&str; 3], millis: u64) -> QuorumVerdict {
         let address: Address = "host:9092".parse().unwrap();
         let described = |status| {
-            Answer::Described(Box::new(NodeDescription { cluster_id: String::new(), brokers: Vec::new(), status }))
+            StatusResponse::Described(Box::new(NodeDescription {
+                cluster_id: String::new(),
+                brokers: Vec::new(),
+                status,
+            }))
         };
         let answer = |id, text: &str| match text.split_once('/') {
-            None if text == "pending" => Answer::Pending,
-            None if text == "silent" => Answer::Silent,
+            None if text == "pending" => StatusResponse::Pending,
+            None if text == "silent" => StatusResponse::Silent,
             None => described(None),
             Some((active, age)) => {
                 let mut status = NodeStatus::default();
@@ -158,14 +163,15 @@ mod tests {
                 described(Some(status))
             }
         };
-        let asked = |(id, text)| (id, Asked { address: address.clone(), is_expected: true, answer: answer(id, text) });
-        Answers((1..).map(BrokerId).zip(nodes).map(asked).collect()).verdict(Duration::from_millis(millis))
+        let asked =
+            |(id, text)| (id, PolledNode { address: address.clone(), is_expected: true, answer: answer(id, text) });
+        NodeStatuses((1..).map(BrokerId).zip(nodes).map(asked).collect()).verdict(Duration::from_millis(millis))
     }
 
     #[test]
     fn a_lost_quorum_is_known_within_three_seconds_and_a_working_one_is_never_denied() {
-        use Verdict::{NoQuorum, Open};
-        let ask = |id| Verdict::AskNode(BrokerId(id));
+        use QuorumVerdict::{NoQuorum, Open};
+        let ask = |id| QuorumVerdict::AskNode(BrokerId(id));
         for (nodes, millis, expected) in [
             (["2/0", "2/0", "2/0"], 0, ask(2)),
             (["2/0", "2/0", "silent"], 0, ask(2)),

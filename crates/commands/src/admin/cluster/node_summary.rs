@@ -2,18 +2,18 @@
 
 use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
-use super::status_poll::{QuorumState, Survey};
-use crate::replicas::follower_lag::Behind;
+use super::status_poll::{ClusterStatus, QuorumState};
+use crate::replicas::follower_lag::FollowerLag;
 
 /// A node with its share of the partitions, its role and its state.
 #[derive(Debug)]
-pub struct Node {
+pub struct NodeSummary {
     /// The id, address and rack of the node.
     pub broker: Broker,
     /// `false` for a node that only decides (`process.roles=controller`). It may have replicas from its time as a broker.
     pub has_partitions: bool,
     /// The state of the node, by the metadata and by its own answer.
-    pub state: State,
+    pub state: NodeState,
     /// `true` if the node gets no new partitions.
     pub is_cordoned: bool,
     /// The number of partitions that the node leads.
@@ -23,7 +23,7 @@ pub struct Node {
     /// The number of those replicas whose logs the node can't open.
     pub offline: usize,
     /// The records that the node's replicas lack; `None` if the leaders don't tell it.
-    pub behind: Option<Behind>,
+    pub behind: Option<FollowerLag>,
     /// The part of the node in the metadata quorum; `None` if the brokers don't tell it.
     pub role: Option<&'static str>,
     /// The number of metadata records that the node lacks; `None` if unknown.
@@ -32,7 +32,7 @@ pub struct Node {
 
 /// The state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
+pub enum NodeState {
     /// The node is in service, and answers.
     Running,
     /// The metadata has the node in service, but it doesn't answer this command.
@@ -43,56 +43,56 @@ pub enum State {
     Down,
 }
 
-impl State {
+impl NodeState {
     /// Returns the word for the state in tables and in JSON.
     pub fn word(self) -> &'static str {
         match self {
-            State::Running => "running",
-            State::Silent => "no answer",
-            State::Fenced => "fenced",
-            State::Down => "down",
+            NodeState::Running => "running",
+            NodeState::Silent => "no answer",
+            NodeState::Fenced => "fenced",
+            NodeState::Down => "down",
         }
     }
 }
 
-impl Node {
+impl NodeSummary {
     /// Returns all brokers and controllers of the cluster, sorted by id. `behind` is not set.
-    pub fn all(survey: &Survey, topics: &[Topic]) -> Vec<Node> {
+    pub fn all(survey: &ClusterStatus, topics: &[Topic]) -> Vec<NodeSummary> {
         let former = survey.description.status.as_ref().map_or(&[][..], |status| &status.former_brokers);
         let (registered, voters) = (&survey.description.brokers, voters(survey));
         let node = |one: &RegisteredBroker| match former.contains(&one.broker.id) {
             true => {
                 let voter = voters.iter().find(|voter| voter.id == one.broker.id);
-                Node::of_controller(voter.unwrap_or(&one.broker).clone(), survey, topics)
+                NodeSummary::of_controller(voter.unwrap_or(&one.broker).clone(), survey, topics)
             }
-            false => Node::of_broker(one.broker.clone(), one.is_fenced, survey, topics),
+            false => NodeSummary::of_broker(one.broker.clone(), one.is_fenced, survey, topics),
         };
-        let mut nodes: Vec<Node> = registered.iter().map(node).collect();
+        let mut nodes: Vec<NodeSummary> = registered.iter().map(node).collect();
         let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
         let controllers = voters.iter().filter(|voter| !is_broker(voter.id));
-        nodes.extend(controllers.map(|voter| Node::of_controller(voter.clone(), survey, topics)));
+        nodes.extend(controllers.map(|voter| NodeSummary::of_controller(voter.clone(), survey, topics)));
         nodes.sort_by_key(|node| node.broker.id);
         nodes
     }
 
     /// Returns whether the controllers have taken the node out of service.
     pub fn is_down(&self) -> bool {
-        matches!(self.state, State::Fenced | State::Down)
+        matches!(self.state, NodeState::Fenced | NodeState::Down)
     }
 
-    fn of_broker(broker: Broker, is_fenced: bool, survey: &Survey, topics: &[Topic]) -> Node {
+    fn of_broker(broker: Broker, is_fenced: bool, survey: &ClusterStatus, topics: &[Topic]) -> NodeSummary {
         let (id, answers) = (broker.id, &survey.answers);
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         let state = match (is_fenced, answers.is_silent(id)) {
-            (false, false) => State::Running,
-            (false, true) => State::Silent,
-            (true, false) => State::Fenced,
-            (true, true) => State::Down,
+            (false, false) => NodeState::Running,
+            (false, true) => NodeState::Silent,
+            (true, false) => NodeState::Fenced,
+            (true, true) => NodeState::Down,
         };
         let quorum = working(survey);
         let replica = quorum.and_then(|quorum| quorum.voters.iter().chain(&quorum.observers).find(|one| one.id == id));
         let end = replica.and_then(|replica| replica.log_end_offset);
-        Node {
+        NodeSummary {
             broker,
             has_partitions: true,
             state,
@@ -108,20 +108,25 @@ impl Node {
 
     /// Returns a node that only decides. Its listener may be closed to this command, so the word of the active
     /// controller counts if that has given one.
-    fn of_controller(voter: Broker, survey: &Survey, topics: &[Topic]) -> Node {
+    fn of_controller(voter: Broker, survey: &ClusterStatus, topics: &[Topic]) -> NodeSummary {
         let (id, answers) = (voter.id, &survey.answers);
         let active = working(survey).and_then(|quorum| quorum.leader);
         let state = match active.and_then(|active| answers.status(active)) {
-            Some(status) if status.silent_voters.contains(&id) => State::Down,
-            None if active != Some(id) && answers.is_silent(id) => State::Silent,
-            _ => State::Running,
+            Some(status) if status.silent_voters.contains(&id) => NodeState::Down,
+            None if active != Some(id) && answers.is_silent(id) => NodeState::Silent,
+            _ => NodeState::Running,
         };
-        Node { has_partitions: false, state, is_cordoned: false, ..Node::of_broker(voter, false, survey, topics) }
+        NodeSummary {
+            has_partitions: false,
+            state,
+            is_cordoned: false,
+            ..NodeSummary::of_broker(voter, false, survey, topics)
+        }
     }
 }
 
 /// Returns the quorum as its active controller has described it; `None` if that hasn't happened.
-pub fn working(survey: &Survey) -> Option<&Quorum> {
+pub fn working(survey: &ClusterStatus) -> Option<&Quorum> {
     match &survey.quorum {
         QuorumState::Working(quorum) => Some(quorum),
         QuorumState::Untold(_) | QuorumState::Lost => None,
@@ -129,7 +134,7 @@ pub fn working(survey: &Survey) -> Option<&Quorum> {
 }
 
 /// Returns the voters whose addresses are known.
-fn voters(survey: &Survey) -> Vec<Broker> {
+fn voters(survey: &ClusterStatus) -> Vec<Broker> {
     let broker = |(id, address)| Broker { id, address, rack: None };
     match working(survey) {
         Some(quorum) => {
@@ -139,7 +144,7 @@ fn voters(survey: &Survey) -> Vec<Broker> {
     }
 }
 
-fn role(id: BrokerId, survey: &Survey) -> Option<&'static str> {
+fn role(id: BrokerId, survey: &ClusterStatus) -> Option<&'static str> {
     let votes = match working(survey) {
         Some(quorum) if quorum.leader == Some(id) => return Some("active controller"),
         Some(quorum) => quorum.voters.iter().any(|voter| voter.id == id),
@@ -150,10 +155,10 @@ fn role(id: BrokerId, survey: &Survey) -> Option<&'static str> {
 }
 
 #[cfg(test)]
-impl Node {
+impl NodeSummary {
     /// Returns a controller and broker for tests, which has `replicas` and lacks no metadata.
-    pub fn example(id: i32, state: State, replicas: usize) -> Node {
-        Node {
+    pub fn example(id: i32, state: NodeState, replicas: usize) -> NodeSummary {
+        NodeSummary {
             broker: Broker { id: BrokerId(id), address: format!("host-{id}:9092").parse().unwrap(), rack: None },
             has_partitions: true,
             state,

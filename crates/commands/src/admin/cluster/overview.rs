@@ -5,29 +5,29 @@ use std::time::Duration;
 use client::{Address, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
 
-use super::node_summary::{Node, State, working};
-use super::problems::{self, NotInForce};
-use super::replication_summary::Replication;
-use super::status_poll::Survey;
-use crate::failure::Failure;
+use super::node_summary::{NodeState, NodeSummary, working};
+use super::problems::{self, IneffectiveSetting};
+use super::replication_summary::ReplicationSummary;
+use super::status_poll::ClusterStatus;
+use crate::failure::CommandError;
 use crate::output::formatting::plural;
-use crate::output::{Output, table};
-use crate::replicas::follower_lag::Behind;
+use crate::output::{OutputFormat, table};
+use crate::replicas::follower_lag::FollowerLag;
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]
-pub struct Overview {
+pub struct ClusterOverview {
     cluster: String,
     controller: Option<BrokerId>,
-    nodes: Vec<Node>,
+    nodes: Vec<NodeSummary>,
     topics: usize,
     /// The state of the partitions; `None` without a quorum, because nobody notes their failures then.
-    health: Option<Health>,
+    health: Option<PartitionHealth>,
     partitions: usize,
     /// The time since the node that has told all this was in contact with an active controller; `None` if unknown.
     metadata_age: Option<Duration>,
-    not_in_force: Vec<NotInForce>,
-    replication: Replication,
+    not_in_force: Vec<IneffectiveSetting>,
+    replication: ReplicationSummary,
     problems: Vec<String>,
     /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or if the brokers
     /// don't tell the addresses of the controllers.
@@ -36,18 +36,18 @@ pub struct Overview {
 
 /// The numbers of partitions without a leader, with a replica that isn't in sync, and with too few in sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Health {
+struct PartitionHealth {
     without_leader: usize,
     under_replicated: usize,
     too_few_in_sync: usize,
 }
 
-impl Health {
-    fn of(topics: &[Topic], replication: &Replication) -> Health {
+impl PartitionHealth {
+    fn of(topics: &[Topic], replication: &ReplicationSummary) -> PartitionHealth {
         let count = |is_counted: fn(&Partition) -> bool| {
             topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
         };
-        Health {
+        PartitionHealth {
             without_leader: count(|partition| partition.leader == BrokerId::NONE),
             under_replicated: count(|partition| partition.isr.len() < partition.replicas.len()),
             too_few_in_sync: replication.too_few_in_sync,
@@ -55,18 +55,18 @@ impl Health {
     }
 }
 
-impl Overview {
+impl ClusterOverview {
     /// Asks the cluster for its topics and replicas. Without a quorum, asks only what one node knows by itself.
-    pub async fn load(survey: &Survey) -> Result<Overview, Failure> {
+    pub async fn load(survey: &ClusterStatus) -> Result<ClusterOverview, CommandError> {
         let (admin, status, outage) = (&survey.admin, survey.description.status.as_ref(), survey.outage());
         let is_waiting = outage.is_some() && status.is_some_and(|status| status.is_starting);
         let topics = if is_waiting { Vec::new() } else { admin.list_topics().await? };
-        let mut nodes = Node::all(survey, &topics);
-        let running = nodes.iter().filter(|node| node.has_partitions && node.state == State::Running);
+        let mut nodes = NodeSummary::all(survey, &topics);
+        let running = nodes.iter().filter(|node| node.has_partitions && node.state == NodeState::Running);
         let running: Vec<BrokerId> = running.map(|node| node.broker.id).collect();
         let replication = match outage {
-            Some(_) => Replication::of_metadata(&topics),
-            None => Replication::load(&running, &topics, admin).await?,
+            Some(_) => ReplicationSummary::of_metadata(&topics),
+            None => ReplicationSummary::load(&running, &topics, admin).await?,
         };
         nodes.iter_mut().for_each(|node| node.behind = replication.behind.get(&node.broker.id).copied());
         let quorum = working(survey);
@@ -78,23 +78,24 @@ impl Overview {
         };
         let voters = quorum.into_iter().flat_map(|quorum| &quorum.voters);
         let controllers: Vec<_> = voters.map(|voter| (voter.id, voter.address.as_ref())).collect();
-        let not_in_force = NotInForce::all(&survey.answers);
+        let not_in_force = IneffectiveSetting::all(&survey.answers);
         let problems = match &outage {
             // No other remedy works before the quorum is back.
             Some(outage) => vec![outage.to_string()],
             None => {
                 let mut problems = problems::of_nodes(&nodes, controllers.len());
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
-                problems.extend(not_in_force.iter().filter(|setting| setting.is_problem()).map(NotInForce::text));
+                problems
+                    .extend(not_in_force.iter().filter(|setting| setting.is_problem()).map(IneffectiveSetting::text));
                 problems
             }
         };
-        Ok(Overview {
+        Ok(ClusterOverview {
             cluster: survey.description.cluster_id.clone(),
             setting: setting(&nodes, &controllers),
             controller,
             topics: topics.len(),
-            health: outage.is_none().then(|| Health::of(&topics, &replication)),
+            health: outage.is_none().then(|| PartitionHealth::of(&topics, &replication)),
             partitions: topics.iter().map(|topic| topic.partitions.len()).sum(),
             metadata_age: status.map(|status| status.metadata_age),
             not_in_force,
@@ -110,14 +111,14 @@ impl Overview {
     }
 
     /// Writes the overview for people. Leaves out that there is no quorum, which is the error of the command.
-    pub fn print(&self, output: Output) -> Result<(), Failure> {
+    pub fn print(&self, output: OutputFormat) -> Result<(), CommandError> {
         let brokers = || self.nodes.iter().filter(|node| node.has_partitions);
-        let running = brokers().filter(|node| node.state == State::Running).count();
+        let running = brokers().filter(|node| node.state == NodeState::Running).count();
         let controller = self.controller.map_or("no controller".to_owned(), |id| format!("controller {id}"));
         let head = format!("cluster {} ({}, {controller})", self.cluster, plural(running as u64, "broker"));
         output.line(&head, &Value::Null)?;
         self.print_nodes(output)?;
-        let Some(Health { without_leader, under_replicated, too_few_in_sync }) = self.health else {
+        let Some(PartitionHealth { without_leader, under_replicated, too_few_in_sync }) = self.health else {
             return Ok(output.line("the state of the partitions is unknown, because there is no quorum", &Value::Null)?);
         };
         let summary = format!(
@@ -135,7 +136,7 @@ impl Overview {
         }
         let takers = || brokers().filter(|node| !node.is_cordoned);
         let advice = self.replication.advice(takers().count(), takers().filter(|node| !node.is_down()).count());
-        let overridden = self.not_in_force.iter().filter(|setting| !setting.is_problem()).map(NotInForce::text);
+        let overridden = self.not_in_force.iter().filter(|setting| !setting.is_problem()).map(IneffectiveSetting::text);
         for note in advice.into_iter().chain(overridden) {
             output.line(&format!("note: {note}"), &Value::Null)?;
         }
@@ -146,18 +147,18 @@ impl Overview {
         Ok(())
     }
 
-    fn print_nodes(&self, output: Output) -> Result<(), Failure> {
+    fn print_nodes(&self, output: OutputFormat) -> Result<(), CommandError> {
         let head = ["  BROKER", "ADDRESS", "RACK", "LEADS", "REPLICAS", "BEHIND", "ROLE", "LAG"];
         let mut table = table(&head, &[0, 3, 4, 7]);
         for node in &self.nodes {
-            let role = if node.state == State::Running { node.role.unwrap_or("-") } else { node.state.word() };
+            let role = if node.state == NodeState::Running { node.role.unwrap_or("-") } else { node.state.word() };
             table.add_row([
                 node.broker.id.to_string(),
                 node.broker.address.to_string(),
                 node.broker.rack.clone().unwrap_or_else(|| "-".to_owned()),
                 node.leads.to_string(),
                 node.replicas.to_string(),
-                node.behind.filter(|behind| behind.is_shown()).map_or("-".to_owned(), Behind::text),
+                node.behind.filter(|behind| behind.is_shown()).map_or("-".to_owned(), FollowerLag::text),
                 if node.is_cordoned { format!("cordoned, {role}") } else { role.to_owned() },
                 node.lag.map_or("-".to_owned(), |lag| lag.to_string()),
             ]);
@@ -167,7 +168,7 @@ impl Overview {
 
     /// Returns the overview for scripts. Numbers that are unknown are null.
     pub fn json(&self) -> Value {
-        let broker = |node: &Node| {
+        let broker = |node: &NodeSummary| {
             json!({
                 "id": node.broker.id.0,
                 "address": node.broker.address.to_string(),
@@ -200,17 +201,17 @@ impl Overview {
             "topics_with_one_replica": self.replication.single,
             "moves": self.replication.moves_json(),
             "problems": self.problems,
-            "settings_not_in_force": self.not_in_force.iter().map(NotInForce::json).collect::<Vec<_>>(),
+            "settings_not_in_force": self.not_in_force.iter().map(IneffectiveSetting::json).collect::<Vec<_>>(),
             "setting": self.setting,
         })
     }
 }
 
-/// Returns the value of [`Overview::setting`]. `controllers` has the voters of the metadata quorum with their addresses.
+/// Returns the value of [`ClusterOverview::setting`]. `controllers` has the voters of the metadata quorum with their addresses.
 ///
 /// A node of Ottla leads others to the cluster at the address for clients. If a controller has that address, all nodes are named, because
 /// other ones may become controllers. Apache Kafka's controllers always listen at a separate address, and only they lead others on.
-fn setting(nodes: &[Node], controllers: &[(BrokerId, Option<&Address>)]) -> Option<String> {
+fn setting(nodes: &[NodeSummary], controllers: &[(BrokerId, Option<&Address>)]) -> Option<String> {
     let broker_address = |id| nodes.iter().find(|node| node.broker.id == id && node.has_partitions).map(address);
     let addresses = match controllers.iter().any(|(id, address)| address.is_some() && *address == broker_address(*id)) {
         true => nodes.iter().map(address).collect(),
@@ -221,7 +222,7 @@ fn setting(nodes: &[Node], controllers: &[(BrokerId, Option<&Address>)]) -> Opti
     is_useful.then(|| format!("controller.quorum.bootstrap.servers={}", addresses.join(",")))
 }
 
-fn address(node: &Node) -> &Address {
+fn address(node: &NodeSummary) -> &Address {
     &node.broker.address
 }
 
@@ -231,9 +232,12 @@ mod tests {
 
     #[test]
     fn nodes_find_the_cluster_where_its_controllers_answer() {
-        let brokers = || [Node::example(1, State::Running, 3), Node::example(2, State::Down, 3)];
-        let with_controller =
-            || brokers().into_iter().chain([Node { has_partitions: false, ..Node::example(9, State::Running, 0) }]);
+        let brokers = || [NodeSummary::example(1, NodeState::Running, 3), NodeSummary::example(2, NodeState::Down, 3)];
+        let with_controller = || {
+            brokers()
+                .into_iter()
+                .chain([NodeSummary { has_partitions: false, ..NodeSummary::example(9, NodeState::Running, 0) }])
+        };
         let address = |text: &str| Some(text.parse::<Address>().unwrap());
         let (of_clients, separate) = (address("host-1:9092"), address("host-1:9093"));
         let only = |address: &Option<Address>| vec![(BrokerId(1), address.clone())];
@@ -242,7 +246,7 @@ mod tests {
             (brokers().into(), only(&separate), Some("host-1:9093")),
             (brokers().into(), only(&None), None),
             (brokers().into(), vec![], None),
-            (vec![Node::example(1, State::Running, 3)], only(&of_clients), None),
+            (vec![NodeSummary::example(1, NodeState::Running, 3)], only(&of_clients), None),
             // A node that only decides is shown with the address of its controller.
             (with_controller().collect::<Vec<_>>(), vec![(BrokerId(9), address("host-9:9092"))], Some("host-9:9092")),
         ] {

@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{BrokerId, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
 
-use super::node_statuses::Answers;
-use super::node_summary::{Node, State};
+use super::node_statuses::NodeStatuses;
+use super::node_summary::{NodeState, NodeSummary};
 use crate::output::formatting::plural;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;
 
 /// Returns the problems of `nodes`. `voters` is the number of controllers, 0 if unknown.
-pub fn of_nodes(nodes: &[Node], voters: usize) -> Vec<String> {
+pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<String> {
     let mut problems: Vec<String> =
         nodes.iter().flat_map(|node| [state(node), cordon(node), offline(node)]).flatten().collect();
-    let is_absent = |node: &&Node| matches!(node.state, State::Down | State::Silent);
+    let is_absent = |node: &&NodeSummary| matches!(node.state, NodeState::Down | NodeState::Silent);
     let absent =
         nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
     if voters > 2 && voters.checked_sub(absent.count()) == Some(voters / 2 + 1) {
@@ -28,33 +28,33 @@ pub fn of_nodes(nodes: &[Node], voters: usize) -> Vec<String> {
     problems
 }
 
-fn state(node: &Node) -> Option<String> {
+fn state(node: &NodeSummary) -> Option<String> {
     let (id, address) = (node.broker.id, &node.broker.address);
     Some(match (node.state, node.replicas) {
-        (State::Down, 0) => format!("node {id} is down: start it, or remove it with `ottla cluster remove {id}`"),
-        (State::Down, replicas) => format!(
+        (NodeState::Down, 0) => format!("node {id} is down: start it, or remove it with `ottla cluster remove {id}`"),
+        (NodeState::Down, replicas) => format!(
             "node {id} is down and has {}: start it, or move them to other nodes with `ottla cluster drain {id}`",
             plural(replicas as u64, "partition")
         ),
-        (State::Fenced, _) => {
+        (NodeState::Fenced, _) => {
             format!("node {id} runs but is not in service: wait if it is starting, and otherwise read its log")
         }
-        (State::Silent, _) => {
+        (NodeState::Silent, _) => {
             format!("node {id} doesn't answer at {address}: check that it runs, and that this machine can reach it")
         }
-        (State::Running, replicas @ 1..) if !node.has_partitions => format!(
+        (NodeState::Running, replicas @ 1..) if !node.has_partitions => format!(
             "node {id} is only a controller, but has {} from its time as a broker: move them to other nodes with \
              `ottla cluster drain {id}`, or start it with process.roles=broker,controller",
             plural(replicas as u64, "partition")
         ),
-        (State::Running, _) if node.lag.is_some_and(|lag| lag > LAG_MAX) => {
+        (NodeState::Running, _) if node.lag.is_some_and(|lag| lag > LAG_MAX) => {
             format!("node {id} is late: it lacks the latest changes of topics and settings")
         }
-        (State::Running, _) => return None,
+        (NodeState::Running, _) => return None,
     })
 }
 
-fn cordon(node: &Node) -> Option<String> {
+fn cordon(node: &NodeSummary) -> Option<String> {
     let id = node.broker.id;
     (node.is_cordoned && !node.is_down()).then(|| {
         // The metadata say that all log directories of a node have failed by cordoning them.
@@ -68,24 +68,24 @@ fn cordon(node: &Node) -> Option<String> {
     })
 }
 
-fn offline(node: &Node) -> Option<String> {
+fn offline(node: &NodeSummary) -> Option<String> {
     let (id, replicas) = (node.broker.id, plural(node.offline as u64, "replica"));
     (node.offline > 0)
         .then(|| format!("node {id} can't open the logs of {replicas}: read its log, and check its disks"))
 }
 
 /// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
-pub fn of_partitions(nodes: &[Node], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
+pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
     let runs = |id: &BrokerId| {
-        nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == State::Running)
+        nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == NodeState::Running)
     };
     let all_run = |partition: &Partition| partition.replicas.iter().all(runs);
     let count = |is_counted: &dyn Fn(&Partition) -> bool| {
         topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
     };
     let is_led = |partition: &Partition| partition.leader != BrokerId::NONE;
-    let is_out = |node: &Node| node.replicas > 0 && (!node.has_partitions || node.state != State::Running);
-    let remedy = match nodes.iter().any(|node| node.has_partitions && node.state == State::Down) {
+    let is_out = |node: &NodeSummary| node.replicas > 0 && (!node.has_partitions || node.state != NodeState::Running);
+    let remedy = match nodes.iter().any(|node| node.has_partitions && node.state == NodeState::Down) {
         true => "start the nodes that are down",
         false if nodes.iter().any(is_out) => "see the nodes above",
         false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
@@ -137,19 +137,19 @@ fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String>
 
 /// A setting that is not in force, with the nodes that were started with it.
 #[derive(Debug)]
-pub struct NotInForce {
+pub struct IneffectiveSetting {
     setting: OverriddenSetting,
     nodes: Vec<BrokerId>,
 }
 
-impl NotInForce {
+impl IneffectiveSetting {
     /// Returns the settings that the nodes have reported, each one once.
-    pub fn all(answers: &Answers) -> Vec<NotInForce> {
+    pub fn all(answers: &NodeStatuses) -> Vec<IneffectiveSetting> {
         let mut nodes: BTreeMap<&OverriddenSetting, Vec<BrokerId>> = BTreeMap::new();
         for status in answers.statuses() {
             status.overridden.iter().for_each(|setting| nodes.entry(setting).or_default().push(status.node));
         }
-        nodes.into_iter().map(|(setting, nodes)| NotInForce { setting: setting.clone(), nodes }).collect()
+        nodes.into_iter().map(|(setting, nodes)| IneffectiveSetting { setting: setting.clone(), nodes }).collect()
     }
 
     /// Returns whether the setting is a problem. The cluster stores `min.insync.replicas` by itself, and records depend
@@ -192,13 +192,13 @@ mod tests {
     #[test]
     fn each_problem_of_a_node_has_a_remedy() {
         let nodes = [
-            Node::example(1, State::Running, 3),
-            Node::example(2, State::Down, 3),
-            Node { is_cordoned: true, ..Node::example(3, State::Down, 0) },
-            Node { lag: Some(5000), ..Node::example(4, State::Running, 0) },
-            Node::example(5, State::Fenced, 0),
-            Node::example(6, State::Silent, 3),
-            Node { is_cordoned: true, offline: 2, ..Node::example(7, State::Running, 3) },
+            NodeSummary::example(1, NodeState::Running, 3),
+            NodeSummary::example(2, NodeState::Down, 3),
+            NodeSummary { is_cordoned: true, ..NodeSummary::example(3, NodeState::Down, 0) },
+            NodeSummary { lag: Some(5000), ..NodeSummary::example(4, NodeState::Running, 0) },
+            NodeSummary::example(5, NodeState::Fenced, 0),
+            NodeSummary::example(6, NodeState::Silent, 3),
+            NodeSummary { is_cordoned: true, offline: 2, ..NodeSummary::example(7, NodeState::Running, 3) },
         ];
         let expected = [
             "node 2 is down and has 3 partitions: start it",
@@ -212,13 +212,13 @@ mod tests {
         assert_begin(&of_nodes(&nodes, 3), &expected);
         assert_begin(&of_nodes(&nodes[..1], 1), &[]);
         assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
-        let absent = Node { role: Some("controller"), ..Node::example(2, State::Down, 0) };
+        let absent = NodeSummary { role: Some("controller"), ..NodeSummary::example(2, NodeState::Down, 0) };
         assert_begin(&of_nodes(&[absent], 3), &["node 2 is down", "only 2 of 3 controllers run"]);
     }
 
     #[test]
     fn operators_are_told_to_start_nodes_only_if_some_are_down() {
-        let found = |second: State, leader: i32, isr: &[i32], too_few| {
+        let found = |second: NodeState, leader: i32, isr: &[i32], too_few| {
             let partition = Partition {
                 index: PartitionIndex(0),
                 leader: BrokerId(leader),
@@ -228,13 +228,17 @@ mod tests {
                 offline_replicas: Vec::new(),
             };
             let topic = Topic { name: "t".into(), id: TopicId::ZERO, is_internal: false, partitions: vec![partition] };
-            of_partitions(&[Node::example(1, State::Running, 1), Node::example(2, second, 1)], &[topic], too_few)
+            of_partitions(
+                &[NodeSummary::example(1, NodeState::Running, 1), NodeSummary::example(2, second, 1)],
+                &[topic],
+                too_few,
+            )
         };
         let out_of_sync = "replicas are out of sync in 1 partition, so no further node should be stopped";
-        assert_begin(&found(State::Running, 1, &[1, 2], 0), &[]);
-        assert_begin(&found(State::Running, 1, &[1], 0), &[&format!("{out_of_sync}: wait")]);
-        assert_begin(&found(State::Down, 1, &[1], 1), &["too few replicas", &format!("{out_of_sync}: start")]);
-        assert_begin(&found(State::Down, -1, &[2], 0), &["1 partition waits for node 2, which may have records"]);
-        assert_begin(&found(State::Running, -1, &[2], 0), &["no broker leads 1 partition although the nodes run"]);
+        assert_begin(&found(NodeState::Running, 1, &[1, 2], 0), &[]);
+        assert_begin(&found(NodeState::Running, 1, &[1], 0), &[&format!("{out_of_sync}: wait")]);
+        assert_begin(&found(NodeState::Down, 1, &[1], 1), &["too few replicas", &format!("{out_of_sync}: start")]);
+        assert_begin(&found(NodeState::Down, -1, &[2], 0), &["1 partition waits for node 2, which may have records"]);
+        assert_begin(&found(NodeState::Running, -1, &[2], 0), &["no broker leads 1 partition although the nodes run"]);
     }
 }

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use broker::quorum_recovery::{RecoveredQuorum, recover};
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
-use crate::output::Output;
+use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 
 /// The example in the help text of the command.
@@ -20,7 +20,7 @@ controllers had are gone. Then restart the other nodes with --join and the addre
 
 /// Continue with a single controller after most of the others are lost for good
 #[derive(Debug, clap::Args)]
-pub struct Args {
+pub struct RecoverQuorumArgs {
     /// Directory with the metadata of the stopped node: the first of its data directories, or metadata.log.dir
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
@@ -30,10 +30,10 @@ pub struct Args {
 }
 
 /// Makes the node in the directory the only controller of its cluster, and says what may be missing.
-pub fn run(args: &Args, output: Output) -> Result<(), Failure> {
+pub fn run(args: &RecoverQuorumArgs, output: OutputFormat) -> Result<(), CommandError> {
     let question = "The other controllers lose their votes, and changes that only they had are gone. Continue?";
     confirm(args.yes, question, "nothing was changed")?;
-    let RecoveredQuorum { node, cluster, mut lost, unconfirmed } = recover(&args.data).map_err(Failure::failed)?;
+    let RecoveredQuorum { node, cluster, mut lost, unconfirmed } = recover(&args.data).map_err(CommandError::failed)?;
     // A node is a member once more for each disk that it has lost.
     lost.sort_unstable();
     lost.dedup();

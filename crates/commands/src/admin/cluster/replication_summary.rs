@@ -7,11 +7,11 @@ use client::{Admin, BrokerId, Partition, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::plural;
-use crate::replicas::follower_lag::Behind;
+use crate::replicas::follower_lag::FollowerLag;
 use crate::replicas::min_in_sync;
-use crate::replicas::reassignment::Moves;
+use crate::replicas::reassignment::ReassignmentProgress;
 
 /// The time for which the command waits for the leaders' reports. A frozen node must not hide the rest of the overview.
 const REPORTS_WITHIN: Duration = Duration::from_secs(3);
@@ -20,41 +20,45 @@ const NAMES_MAX: usize = 10;
 
 /// The replicas that lack records, and the partitions that have too few replicas.
 #[derive(Debug, Default)]
-pub struct Replication {
+pub struct ReplicationSummary {
     /// The number of partitions that refuse records with `acks=all`, because fewer replicas than `min.insync.replicas` are in sync.
     pub too_few_in_sync: usize,
     /// The names of the topics whose partitions have one replica each. Internal topics are left out.
     pub single: Vec<String>,
     /// The records that the replicas of each broker lack, as far as the leaders report them.
-    pub behind: HashMap<BrokerId, Behind>,
+    pub behind: HashMap<BrokerId, FollowerLag>,
     /// The moves of replicas to other brokers; `None` if there are none.
-    pub moves: Option<Moves>,
+    pub moves: Option<ReassignmentProgress>,
 }
 
-impl Replication {
+impl ReplicationSummary {
     /// Returns what the metadata of `topics` alone tells.
-    pub fn of_metadata(topics: &[Topic]) -> Replication {
+    pub fn of_metadata(topics: &[Topic]) -> ReplicationSummary {
         let is_single =
             |topic: &&Topic| !topic.is_internal && topic.partitions.iter().all(|one| one.replicas.len() == 1);
         let single = topics.iter().filter(is_single).map(|topic| topic.name.clone()).collect();
-        Replication { single, ..Replication::default() }
+        ReplicationSummary { single, ..ReplicationSummary::default() }
     }
 
     /// Asks `brokers` for the state of the replicas of `topics`.
-    pub async fn load(brokers: &[BrokerId], topics: &[Topic], admin: &Admin) -> Result<Replication, Failure> {
+    pub async fn load(
+        brokers: &[BrokerId],
+        topics: &[Topic],
+        admin: &Admin,
+    ) -> Result<ReplicationSummary, CommandError> {
         let too_few_in_sync = too_few_in_sync(topics, admin).await?;
-        let mut replication = Replication { too_few_in_sync, ..Replication::of_metadata(topics) };
+        let mut replication = ReplicationSummary { too_few_in_sync, ..ReplicationSummary::of_metadata(topics) };
         if topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.replicas.len() > 1) {
             let replicas = timeout(REPORTS_WITHIN, admin.describe_replicas(brokers, None)).await.unwrap_or_default();
             for follower in replicas.values().flat_map(|replica| &replica.followers) {
-                if let Some(behind) = Behind::of(follower) {
+                if let Some(behind) = FollowerLag::of(follower) {
                     let sum = replication.behind.entry(follower.broker).or_default();
                     *sum = sum.and(behind);
                 }
             }
         }
         // Brokers of other kinds may lack this request.
-        replication.moves = Moves::in_progress(admin).await.ok().flatten();
+        replication.moves = ReassignmentProgress::in_progress(admin).await.ok().flatten();
         Ok(replication)
     }
 
@@ -78,12 +82,12 @@ impl Replication {
 
     /// Returns the progress of the moves for scripts; null if there are none.
     pub fn moves_json(&self) -> Value {
-        self.moves.as_ref().map_or(json!(null), Moves::json)
+        self.moves.as_ref().map_or(json!(null), ReassignmentProgress::json)
     }
 }
 
 /// Counts the partitions that have fewer replicas in sync than `min.insync.replicas` demands, which counts as at most all replicas.
-async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, Failure> {
+async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, CommandError> {
     let is_incomplete = |partition: &Partition| partition.isr.len() < partition.replicas.len();
     let incomplete: Vec<&Topic> = topics.iter().filter(|topic| topic.partitions.iter().any(is_incomplete)).collect();
     if incomplete.is_empty() {
@@ -110,7 +114,7 @@ mod tests {
 
     #[test]
     fn topics_with_one_replica_are_named_where_more_are_possible() {
-        let mut replication = Replication { single: vec!["orders".to_owned()], ..Replication::default() };
+        let mut replication = ReplicationSummary { single: vec!["orders".to_owned()], ..ReplicationSummary::default() };
         assert_eq!(replication.advice(1, 1), None);
         let advice = replication.advice(5, 5).unwrap();
         assert!(advice.starts_with("1 topic has one replica") && advice.contains(": orders. "), "{advice}");

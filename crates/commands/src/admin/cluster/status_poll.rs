@@ -11,8 +11,8 @@ use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::node_statuses::{Answer, Answers, Asked, Verdict};
-use crate::failure::Failure;
+use super::node_statuses::{NodeStatuses, PolledNode, QuorumVerdict, StatusResponse};
+use crate::failure::CommandError;
 use crate::output::formatting::{duration, plural};
 
 /// The time between two questions to the same node.
@@ -21,13 +21,13 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 const CONTROLLER_WITHIN: Duration = Duration::from_secs(10);
 
 /// The answers of the nodes, and the state of the quorum.
-pub struct Survey {
+pub struct ClusterStatus {
     /// The client for the node with the newest metadata.
     pub admin: Admin,
     /// The cluster as that node knows it.
     pub description: NodeDescription,
     /// The answers of all nodes.
-    pub answers: Answers,
+    pub answers: NodeStatuses,
     /// The state of the metadata quorum.
     pub quorum: QuorumState,
 }
@@ -42,18 +42,19 @@ pub enum QuorumState {
     Lost,
 }
 
-impl Survey {
+impl ClusterStatus {
     /// Asks the nodes until the state of the quorum is known. Fails if no bootstrap address leads to a node.
-    pub async fn take(client: &Client) -> Result<Survey, Failure> {
+    pub async fn take(client: &Client) -> Result<ClusterStatus, CommandError> {
         let (begun, admin) = (Instant::now(), client.admin());
         let (address, first) = first_description(client).await?;
         let (sender, mut received) = mpsc::channel(16);
-        let (answers, tasks) = (Answers::default(), JoinSet::new());
-        let mut asking = Asking { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
+        let (answers, tasks) = (NodeStatuses::default(), JoinSet::new());
+        let mut asking =
+            StatusPoller { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
         asking.begin(&address, &first);
         let verdict = loop {
             match asking.answers.verdict(begun.elapsed()) {
-                Verdict::Open => {}
+                QuorumVerdict::Open => {}
                 verdict => break verdict,
             }
             if let Ok(Some((id, answer))) = timeout(ASK_EVERY / 2, received.recv()).await {
@@ -62,50 +63,50 @@ impl Survey {
         };
         let answers = asking.answers;
         let source = match verdict {
-            Verdict::AskNode(id) => Some(id),
-            Verdict::Open | Verdict::NoQuorum => answers.newest().map(|status| status.node),
+            QuorumVerdict::AskNode(id) => Some(id),
+            QuorumVerdict::Open | QuorumVerdict::NoQuorum => answers.newest().map(|status| status.node),
         };
         let source = source.and_then(|id| answers.0.get(&id));
         let source = source.and_then(|asked| Some((asked.address.clone(), asked.description()?.clone())));
         let (address, description) = source.unwrap_or((address, first));
         let admin = admin.at(&address);
-        let quorum = if verdict == Verdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
-        Ok(Survey { admin, description, answers, quorum })
+        let quorum = if verdict == QuorumVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
+        Ok(ClusterStatus { admin, description, answers, quorum })
     }
 
     /// Returns the failure that says why there is no quorum and what to do; `None` if there is a quorum.
-    pub fn outage(&self) -> Option<Failure> {
-        matches!(self.quorum, QuorumState::Lost).then(|| Failure::failed(outage(&self.answers)))
+    pub fn outage(&self) -> Option<CommandError> {
+        matches!(self.quorum, QuorumState::Lost).then(|| CommandError::failed(outage(&self.answers)))
     }
 }
 
 /// The questions that are under way. Dropping the value ends them.
-struct Asking {
+struct StatusPoller {
     admin: Admin,
     /// The id of the cluster that the first node has named.
     cluster: String,
-    answers: Answers,
+    answers: NodeStatuses,
     tasks: JoinSet<()>,
-    sender: Sender<(BrokerId, Answer)>,
+    sender: Sender<(BrokerId, StatusResponse)>,
 }
 
-impl Asking {
+impl StatusPoller {
     /// Begins with the description that the node at `address` has given. The command may reach that node only there.
     fn begin(&mut self, address: &Address, first: &NodeDescription) {
         let at_address = first.brokers.iter().map(|one| &one.broker).find(|broker| broker.address == *address);
         let id = first.status.as_ref().map(|status| status.node).or(at_address.map(|broker| broker.id));
         let id = id.unwrap_or(BrokerId::NONE);
         self.ask(id, address, true);
-        self.note(id, Answer::Described(Box::new(first.clone())));
+        self.note(id, StatusResponse::Described(Box::new(first.clone())));
     }
 
     /// Stores the answer of a node, and asks the nodes that are named in it for the first time.
-    fn note(&mut self, id: BrokerId, mut answer: Answer) {
-        if let Answer::Described(told) = &answer {
+    fn note(&mut self, id: BrokerId, mut answer: StatusResponse) {
+        if let StatusResponse::Described(told) = &answer {
             // The address may belong to another node by now, or to another cluster.
             let is_other = told.status.as_ref().is_some_and(|status| status.node != id);
             if is_other || told.cluster_id != self.cluster {
-                answer = Answer::Silent;
+                answer = StatusResponse::Silent;
             } else {
                 self.ask_all(told);
             }
@@ -130,13 +131,15 @@ impl Asking {
         if self.answers.0.contains_key(&id) {
             return;
         }
-        self.answers.0.insert(id, Asked { address: address.clone(), is_expected, answer: Answer::Pending });
+        self.answers
+            .0
+            .insert(id, PolledNode { address: address.clone(), is_expected, answer: StatusResponse::Pending });
         let (admin, sender) = (self.admin.at(address), self.sender.clone());
         self.tasks.spawn(async move {
             loop {
                 let answer = answer(admin.describe_node().await);
                 // Each attempt with the wrong protocol puts a warning into the node's log.
-                let is_final = matches!(answer, Answer::Running);
+                let is_final = matches!(answer, StatusResponse::Running);
                 if sender.send((id, answer)).await.is_err() || is_final {
                     return;
                 }
@@ -164,21 +167,21 @@ async fn first_description(client: &Client) -> Result<(Address, NodeDescription)
     Err(errors.into_iter().min_by_key(|(index, _)| *index).expect("a list of addresses is never empty").1)
 }
 
-fn answer(result: Result<NodeDescription, RequestError>) -> Answer {
+fn answer(result: Result<NodeDescription, RequestError>) -> StatusResponse {
     match result {
-        Ok(description) => Answer::Described(Box::new(description)),
+        Ok(description) => StatusResponse::Described(Box::new(description)),
         Err(RequestError::Call(CallError::Connect(error))) => match error {
-            ConnectError::NotABroker { .. } => Answer::Running,
+            ConnectError::NotABroker { .. } => StatusResponse::Running,
             // The handshake or the login has failed.
             ConnectError::Io { source, .. }
                 if matches!(source.kind(), ErrorKind::InvalidData | ErrorKind::PermissionDenied) =>
             {
-                Answer::Running
+                StatusResponse::Running
             }
-            _ => Answer::Silent,
+            _ => StatusResponse::Silent,
         },
-        Err(RequestError::Call(CallError::TimedOut { .. })) => Answer::Silent,
-        Err(_) => Answer::Running,
+        Err(RequestError::Call(CallError::TimedOut { .. })) => StatusResponse::Silent,
+        Err(_) => StatusResponse::Running,
     }
 }
 
@@ -197,7 +200,7 @@ async fn describe_quorum(admin: &Admin) -> QuorumState {
 }
 
 /// Returns the sentences on a cluster without an active controller: the reason, the age of what is known, the remedy.
-fn outage(answers: &Answers) -> String {
+fn outage(answers: &NodeStatuses) -> String {
     let silent = answers.0.iter().filter(|(id, _)| answers.is_silent(**id));
     let silent: Vec<String> = silent.map(|(id, asked)| format!("node {id} at {}", asked.address)).collect();
     let silent = if silent.is_empty() { String::new() } else { format!(" No answer from {}.", silent.join(", ")) };

@@ -3,9 +3,9 @@
 use client::{Admin, GroupDescription, GroupMember, TopicPartition};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{or_dash, plural};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// Show the state, coordinator and members of groups, with the partitions of each member
 #[derive(Debug, clap::Args)]
@@ -13,26 +13,26 @@ use crate::output::{Output, table};
 Examples:
   ottla group describe readers
   ottla group describe readers --json | jq '.members[].assigned'")]
-pub struct Describe {
+pub struct GroupDescribeArgs {
     /// Groups to show
     #[arg(required = true)]
     groups: Vec<String>,
 }
 
 /// Prints the state of each group, and its members with their partitions.
-pub async fn run(args: &Describe, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &GroupDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
     let mut failed = Vec::new();
     for (_, described) in admin.describe_groups(&groups).await? {
         match described {
             Ok(group) => show(&group, output)?,
-            Err(refusal) => failed.push(Failure::from(refusal)),
+            Err(refusal) => failed.push(CommandError::from(refusal)),
         }
     }
-    Failure::of_all(failed)
+    CommandError::of_all(failed)
 }
 
-fn show(group: &GroupDescription, output: Output) -> Result<(), Failure> {
+fn show(group: &GroupDescription, output: OutputFormat) -> Result<(), CommandError> {
     if output.json {
         return Ok(output.line("", &described(group))?);
     }

@@ -3,9 +3,9 @@
 use client::{Admin, CallError, GroupHappening, RequestError};
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{count, time};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// Show the recent events of a group: joins, leaves, rebalances with their reasons, and the time between them
 #[derive(Debug, clap::Args)]
@@ -15,17 +15,17 @@ Examples:
   ottla group explain readers --json | jq -r '.text'
 
 Only Ottla brokers have this history. They keep it in memory, so it begins with the start of the coordinator.")]
-pub struct Explain {
+pub struct GroupExplainArgs {
     /// Group whose events are shown
     group: String,
 }
 
 /// Prints the recent events of the group, each with its time.
-pub async fn run(args: &Explain, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &GroupExplainArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let happenings = match admin.explain_group(&args.group).await {
         // Kafka closes the connection on a request that it doesn't know.
         Err(RequestError::Call(CallError::Closed { address, .. })) => {
-            return Err(Failure::failed(format!("{address} has no history of groups: only Ottla brokers do")));
+            return Err(CommandError::failed(format!("{address} has no history of groups: only Ottla brokers do")));
         }
         happenings => happenings?,
     };

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{Admin, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{count, or_dash, plural};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// Show the number of unread records of groups, by partition; without a committed offset all records count
 #[derive(Debug, clap::Args)]
@@ -16,20 +16,20 @@ Examples:
   ottla group lag readers
   ottla group lag                                   all groups
   ottla group lag readers --json | jq -s 'map(.lag) | add'")]
-pub struct Lag {
+pub struct GroupLagArgs {
     /// Groups to show [default: all]
     groups: Vec<String>,
 }
 
 /// The position of a group in one partition.
-struct Row {
+struct LagRow {
     offsets: PartitionLag,
     /// The number of records that the group has not read; `None` if the partition has no leader that could tell.
     unread: Option<i64>,
 }
 
 /// Prints for each group the number of unread records in each partition.
-pub async fn run(args: &Lag, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut groups = args.groups.clone();
     if groups.is_empty() {
         let is_consumer = |group: &client::GroupListing| matches!(group.protocol_type.as_str(), "consumer" | "");
@@ -41,16 +41,21 @@ pub async fn run(args: &Lag, admin: &Admin, output: Output) -> Result<(), Failur
     for (group, described) in admin.describe_groups(&borrowed).await? {
         match described {
             Ok(described) => show(&group, &described, admin, output).await?,
-            Err(refusal) => failed.push(Failure::from(refusal)),
+            Err(refusal) => failed.push(CommandError::from(refusal)),
         }
     }
-    Failure::of_all(failed)
+    CommandError::of_all(failed)
 }
 
-async fn show(group: &str, described: &GroupDescription, admin: &Admin, output: Output) -> Result<(), Failure> {
+async fn show(
+    group: &str,
+    described: &GroupDescription,
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let readers = readers(described);
     let rows = rows(group, readers.keys().map(|&partition| partition.clone()).collect(), admin).await?;
-    let reader = |row: &Row| readers.get(&row.offsets.partition).map_or("", String::as_str);
+    let reader = |row: &LagRow| readers.get(&row.offsets.partition).map_or("", String::as_str);
     if output.json {
         return Ok(rows.iter().try_for_each(|row| output.line("", &line(group, row, reader(row))))?);
     }
@@ -72,7 +77,7 @@ async fn show(group: &str, described: &GroupDescription, admin: &Admin, output: 
 }
 
 /// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned` to its members.
-async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<Row>, Failure> {
+async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<LagRow>, CommandError> {
     let mut lags = admin.group_lag(group, &assigned).await?;
     let topics: BTreeSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
     let mut all: BTreeSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
@@ -90,13 +95,13 @@ async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Resu
         found.filter_map(|(partition, found)| Some((partition, found.ok()?.offset?))).collect();
     let row = |offsets: PartitionLag| {
         let all_records = || Some((offsets.end? - *starts.get(&offsets.partition)?).max(0));
-        Row { unread: offsets.lag().or_else(all_records), offsets }
+        LagRow { unread: offsets.lag().or_else(all_records), offsets }
     };
     Ok(lags.into_iter().map(row).collect())
 }
 
 /// Describes the lag in all partitions together, such as `1,200 behind`.
-fn total(rows: &[Row]) -> String {
+fn total(rows: &[LagRow]) -> String {
     let known = count(rows.iter().filter_map(|row| row.unread).sum::<i64>().unsigned_abs());
     match rows.iter().filter(|row| row.unread.is_none()).count() {
         0 => format!("{known} behind"),
@@ -117,7 +122,7 @@ fn readers(group: &GroupDescription) -> BTreeMap<&TopicPartition, String> {
     pairs.collect()
 }
 
-fn line(group: &str, Row { offsets: lag, unread }: &Row, reader: &str) -> Value {
+fn line(group: &str, LagRow { offsets: lag, unread }: &LagRow, reader: &str) -> Value {
     json!({
         "group": group,
         "topic": lag.partition.topic,

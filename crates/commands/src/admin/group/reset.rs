@@ -11,12 +11,12 @@ use client::{
 use config::text_encoding::decode;
 use serde_json::{Value, json};
 
-use super::reset_plan::{PartitionOffsets, Target, TopicPartitions, from_file, new_offset, topic_partitions};
-use crate::failure::Failure;
+use super::reset_plan::{PartitionOffsets, ResetTarget, TopicPartitions, from_file, new_offset, topic_partitions};
+use crate::failure::CommandError;
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
 use crate::output::formatting::plural;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// Change the committed offsets of a group; without --execute only show the changes
 #[derive(Debug, clap::Args)]
@@ -29,7 +29,7 @@ Examples:
   ottla group reset readers --from-file offsets.csv --execute
 
 The group must have no members. An offset that a partition does not have becomes its first offset or its end.")]
-pub struct Reset {
+pub struct GroupResetArgs {
     /// Group to change, which is created if it does not exist
     group: String,
     /// Topic to change, with all partitions or some of them; can be repeated
@@ -39,7 +39,7 @@ pub struct Reset {
     #[arg(long, conflicts_with = "topic")]
     all_topics: bool,
     #[command(flatten)]
-    to: TargetArgs,
+    to: ResetTargetArgs,
     /// Make the changes
     #[arg(long)]
     execute: bool,
@@ -48,7 +48,7 @@ pub struct Reset {
 /// The options for the new offsets, exactly one of which must be given.
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = false)]
-struct TargetArgs {
+struct ResetTargetArgs {
     /// Set the committed offset to this number
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     to_offset: Option<i64>,
@@ -83,7 +83,7 @@ struct OffsetChange {
 }
 
 /// Computes the new committed offsets, shows them, and with `--execute` commits them.
-pub async fn run(args: &Reset, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let committed = committed(&args.group, admin).await?;
     let chosen = chosen_partitions(args, &committed, admin).await?;
     let changes = plan(args, chosen, &committed, admin).await?;
@@ -99,7 +99,7 @@ pub async fn run(args: &Reset, admin: &Admin, output: Output) -> Result<(), Fail
 }
 
 /// The result of committing the new offset of each partition: success, or the broker's refusal.
-type Outcomes = BTreeMap<TopicPartition, Result<(), Refusal>>;
+type CommitResults = BTreeMap<TopicPartition, Result<(), Refusal>>;
 
 /// Returns the error for a partition that is missing in the broker's response to a commit of offsets.
 fn no_outcome() -> Option<Refusal> {
@@ -108,7 +108,7 @@ fn no_outcome() -> Option<Refusal> {
 }
 
 /// Returns the committed offset of a group for each partition; none if the group doesn't exist.
-async fn committed(group: &str, admin: &Admin) -> Result<BTreeMap<TopicPartition, Offset>, Failure> {
+async fn committed(group: &str, admin: &Admin) -> Result<BTreeMap<TopicPartition, Offset>, CommandError> {
     match admin.group_offsets(group, None).await {
         Ok(offsets) => offsets.into_iter().map(|(of, committed)| Ok((of, committed?.offset))).collect(),
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(BTreeMap::new()),
@@ -118,21 +118,21 @@ async fn committed(group: &str, admin: &Admin) -> Result<BTreeMap<TopicPartition
 
 /// Returns the partitions whose committed offsets the user wants to change, each with its new offset if `--from-file` is given.
 async fn chosen_partitions(
-    args: &Reset,
+    args: &GroupResetArgs,
     committed: &BTreeMap<TopicPartition, Offset>,
     admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Failure> {
+) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
     if let Some(path) = &args.to.from_file {
         let mut bytes = Vec::new();
         crate::input::file::open(path)?.0.read_to_end(&mut bytes)?;
         let text = decode(&bytes).map_err(InvalidInput::new);
         let offsets = text.and_then(|text| from_file(&text, &args.group));
-        let offsets = offsets.map_err(|wrong| Failure::usage(format!("{}: {wrong}", path.display())))?;
+        let offsets = offsets.map_err(|wrong| CommandError::usage(format!("{}: {wrong}", path.display())))?;
         return Ok(offsets.into_iter().map(|(partition, offset)| (partition, Some(offset))).collect());
     }
     if args.all_topics {
         if committed.is_empty() {
-            return Err(Failure::failed(format!(
+            return Err(CommandError::failed(format!(
                 "group `{}` has no committed offsets: choose topics with --topic",
                 args.group
             )));
@@ -146,7 +146,7 @@ async fn chosen_partitions(
         return partitions(&topics, admin).await;
     }
     if args.topic.is_empty() {
-        return Err(Failure::usage("choose topics with --topic, or all of them with --all-topics"));
+        return Err(CommandError::usage("choose topics with --topic, or all of them with --all-topics"));
     }
     partitions(&args.topic, admin).await
 }
@@ -154,7 +154,7 @@ async fn chosen_partitions(
 async fn partitions(
     topics: &[TopicPartitions],
     admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Failure> {
+) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
     let names: Vec<&str> = topics.iter().map(|chosen| chosen.topic.as_str()).collect();
     let mut described: BTreeMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
     let mut chosen = BTreeMap::new();
@@ -174,11 +174,11 @@ async fn partitions(
 
 /// Returns the present and the new committed offset of each chosen partition.
 async fn plan(
-    args: &Reset,
+    args: &GroupResetArgs,
     chosen: BTreeMap<TopicPartition, Option<Offset>>,
     committed: &BTreeMap<TopicPartition, Offset>,
     admin: &Admin,
-) -> Result<Vec<OffsetChange>, Failure> {
+) -> Result<Vec<OffsetChange>, CommandError> {
     let earliest = look_up(&chosen, OffsetSpec::Earliest, admin).await?;
     let latest = look_up(&chosen, OffsetSpec::Latest, admin).await?;
     let since = match (args.to.to_datetime, args.to.by_duration) {
@@ -197,17 +197,18 @@ async fn plan(
         let latest = of(&latest).unwrap_or_default();
         let offsets = PartitionOffsets { earliest: of(&earliest).unwrap_or_default(), latest, committed: before };
         let target = match (&args.to, from_file) {
-            (_, Some(offset)) => Target::Offset(offset),
-            (TargetArgs { to_offset: Some(offset), .. }, _) => Target::Offset(Offset(*offset)),
-            (TargetArgs { to_earliest: true, .. }, _) => Target::Earliest,
-            (TargetArgs { shift_by: Some(by), .. }, _) => Target::ShiftBy(*by),
+            (_, Some(offset)) => ResetTarget::Offset(offset),
+            (ResetTargetArgs { to_offset: Some(offset), .. }, _) => ResetTarget::Offset(Offset(*offset)),
+            (ResetTargetArgs { to_earliest: true, .. }, _) => ResetTarget::Earliest,
+            (ResetTargetArgs { shift_by: Some(by), .. }, _) => ResetTarget::ShiftBy(*by),
             // Without a record from this time on, the group continues at the end.
-            (TargetArgs { to_datetime: Some(_), .. } | TargetArgs { by_duration: Some(_), .. }, _) => {
-                of(&by_time).map_or(Target::Latest, Target::Offset)
+            (ResetTargetArgs { to_datetime: Some(_), .. } | ResetTargetArgs { by_duration: Some(_), .. }, _) => {
+                of(&by_time).map_or(ResetTarget::Latest, ResetTarget::Offset)
             }
-            _ => Target::Latest,
+            _ => ResetTarget::Latest,
         };
-        let nothing = || Failure::failed(format!("{partition} has no committed offset that --shift-by could change"));
+        let nothing =
+            || CommandError::failed(format!("{partition} has no committed offset that --shift-by could change"));
         let after = new_offset(target, offsets).ok_or_else(nothing)?;
         changes.push(OffsetChange { partition, before, after, latest });
     }
@@ -225,14 +226,14 @@ async fn look_up(
     chosen: &BTreeMap<TopicPartition, Option<Offset>>,
     spec: OffsetSpec,
     admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, OffsetFound>, Failure> {
+) -> Result<BTreeMap<TopicPartition, OffsetFound>, CommandError> {
     let chosen: Vec<_> = chosen.keys().map(|partition| (partition.clone(), spec)).collect();
     let found = admin.list_offsets(&chosen).await?;
     found.into_iter().map(|(partition, found)| Ok((partition, found?))).collect()
 }
 
 /// Prints the changes of committed offsets: those that were made, or without `outcomes` those that `--execute` would make.
-fn show(changes: &[OffsetChange], outcomes: Option<&Outcomes>, output: Output) -> Result<(), Failure> {
+fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: OutputFormat) -> Result<(), CommandError> {
     let is_done = |change: &OffsetChange| {
         outcomes.is_some_and(|outcomes| matches!(outcomes.get(&change.partition), Some(Ok(()))))
     };
@@ -271,12 +272,12 @@ fn line(change: &OffsetChange, is_done: bool) -> Value {
 }
 
 /// Commits the new offsets of the group. Returns the broker's result for each partition.
-async fn execute(group: &str, changes: &[OffsetChange], admin: &Admin) -> Result<Outcomes, Failure> {
+async fn execute(group: &str, changes: &[OffsetChange], admin: &Admin) -> Result<CommitResults, CommandError> {
     let offsets: BTreeMap<TopicPartition, CommittedOffset> =
         changes.iter().map(|change| (change.partition.clone(), change.after.into())).collect();
-    let outcomes: Outcomes = admin.alter_group_offsets(group, &offsets).await?.into_iter().collect();
+    let outcomes: CommitResults = admin.alter_group_offsets(group, &offsets).await?.into_iter().collect();
     if outcomes.values().any(|outcome| outcome.as_ref().is_err_and(|refusal| has_members(refusal.code))) {
-        return Err(Failure::failed(format!("group `{group}` has members: stop them first; nothing was changed")));
+        return Err(CommandError::failed(format!("group `{group}` has members: stop them first; nothing was changed")));
     }
     Ok(outcomes)
 }

@@ -143,7 +143,7 @@ pub struct PartitionOffsets {
 
 /// The new committed offset that the user asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum ResetTarget {
     /// The group goes on at the first record of the partition.
     Earliest,
     /// The group goes on at the end of the partition, after its last record.
@@ -155,13 +155,13 @@ pub enum Target {
 }
 
 /// Returns the new committed offset that `target` means, limited to the offsets of the partition and its end. Returns `None` for
-/// [`Target::ShiftBy`] without a committed offset.
-pub fn new_offset(target: Target, offsets: PartitionOffsets) -> Option<Offset> {
+/// [`ResetTarget::ShiftBy`] without a committed offset.
+pub fn new_offset(target: ResetTarget, offsets: PartitionOffsets) -> Option<Offset> {
     let offset = match target {
-        Target::Earliest => offsets.earliest,
-        Target::Latest => offsets.latest,
-        Target::Offset(offset) => offset,
-        Target::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
+        ResetTarget::Earliest => offsets.earliest,
+        ResetTarget::Latest => offsets.latest,
+        ResetTarget::Offset(offset) => offset,
+        ResetTarget::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
     };
     // Not `clamp`, which panics if `latest` is below `earliest`. Both come from different responses.
     Some(offset.min(offsets.latest).max(offsets.earliest))
@@ -239,15 +239,15 @@ mod tests {
             committed: committed.map(Offset),
         };
         let rows = [
-            (Target::Earliest, None, Some(10)),
-            (Target::Latest, Some(50), Some(100)),
-            (Target::Offset(Offset(42)), None, Some(42)),
-            (Target::Offset(Offset(5)), None, Some(10)),
-            (Target::Offset(Offset(500)), None, Some(100)),
-            (Target::ShiftBy(-5), Some(50), Some(45)),
-            (Target::ShiftBy(-500), Some(50), Some(10)),
-            (Target::ShiftBy(i64::MAX), Some(50), Some(100)),
-            (Target::ShiftBy(5), None, None),
+            (ResetTarget::Earliest, None, Some(10)),
+            (ResetTarget::Latest, Some(50), Some(100)),
+            (ResetTarget::Offset(Offset(42)), None, Some(42)),
+            (ResetTarget::Offset(Offset(5)), None, Some(10)),
+            (ResetTarget::Offset(Offset(500)), None, Some(100)),
+            (ResetTarget::ShiftBy(-5), Some(50), Some(45)),
+            (ResetTarget::ShiftBy(-500), Some(50), Some(10)),
+            (ResetTarget::ShiftBy(i64::MAX), Some(50), Some(100)),
+            (ResetTarget::ShiftBy(5), None, None),
         ];
         for (target, committed, expected) in rows {
             assert_eq!(new_offset(target, known(committed)), expected.map(Offset), "{target:?}");

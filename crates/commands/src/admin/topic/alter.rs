@@ -4,9 +4,9 @@ use client::{Admin, ConfigResource};
 use serde_json::json;
 
 use crate::admin::config::check_unset;
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::key_value::key_value;
-use crate::output::Output;
+use crate::output::OutputFormat;
 
 /// Add partitions to a topic, or change its configs at once; if one change is refused, none is made
 #[derive(Debug, clap::Args)]
@@ -15,7 +15,7 @@ Examples:
   ottla topic alter orders --set max.message.bytes=2097152
   ottla topic alter orders --partitions 12
   ottla topic alter orders --set segment.bytes=1073741824 --unset max.message.bytes")]
-pub struct Alter {
+pub struct TopicAlterArgs {
     /// Topic to change
     name: String,
     /// New number of partitions, larger than before; new records with a key may go to another partition than older ones
@@ -31,7 +31,7 @@ pub struct Alter {
 }
 
 /// Adds the partitions and changes the configs of the topic, as the options demand.
-pub async fn run(args: Alter, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: TopicAlterArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.iter().map(|key| (key.clone(), None))).collect();
     let resource = ConfigResource::Topic(args.name.clone());

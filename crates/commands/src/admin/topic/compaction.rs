@@ -3,13 +3,16 @@
 use client::{LogCompaction, PartitionIndex, Replica};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{size, time};
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// Prints a table with the dirty part of each partition's log and the time of its last compaction. Prints nothing if the brokers don't
 /// report them.
-pub fn show<'a>(replicas: impl Iterator<Item = (PartitionIndex, &'a Replica)>, output: Output) -> Result<(), Failure> {
+pub fn show<'a>(
+    replicas: impl Iterator<Item = (PartitionIndex, &'a Replica)>,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
     let reported = replicas.filter_map(|(index, replica)| Some((index, replica.size_bytes, replica.compaction?)));
     let rows: Vec<_> = reported.map(|(index, bytes, compaction)| row(index, bytes, &compaction)).collect();
     if rows.is_empty() {

@@ -3,10 +3,10 @@
 use client::{Admin, DeleteBefore, Offset, PartitionIndex, TopicPartition};
 use serde_json::json;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::input::error::InvalidInput;
-use crate::output::Output;
+use crate::output::OutputFormat;
 
 /// Delete the oldest records of a partition permanently
 #[derive(Debug, clap::Args)]
@@ -14,7 +14,7 @@ use crate::output::Output;
 Examples:
   ottla topic delete-records orders --partition 0 --before 1000
   ottla topic delete-records orders --partition 0 --before end --yes")]
-pub struct DeleteRecords {
+pub struct DeleteRecordsArgs {
     /// Topic of the partition
     name: String,
     /// Number of the partition
@@ -37,7 +37,7 @@ fn before(text: &str) -> Result<DeleteBefore, InvalidInput> {
 }
 
 /// Deletes the records below the given offset, after a question to the user, and prints the first offset that is left.
-pub async fn run(args: &DeleteRecords, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &DeleteRecordsArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let partition = TopicPartition { topic: args.name.clone(), partition: PartitionIndex(args.partition) };
     let which = match args.before {
         DeleteBefore::Offset(offset) => format!("all records below offset {offset}"),

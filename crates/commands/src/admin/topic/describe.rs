@@ -10,10 +10,10 @@ use client::{
 use serde_json::{Value, json};
 
 use super::{compaction, page_cache};
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::{duration, or_dash, plural};
-use crate::output::{Output, table};
-use crate::replicas::follower_lag::Behind;
+use crate::output::{OutputFormat, table};
+use crate::replicas::follower_lag::FollowerLag;
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -27,7 +27,7 @@ Examples:
 
 ISR has the brokers whose replica is in sync, BEHIND what the others lack: records, and the time since they had all. If cleanup.policy has \
 `compact`, DIRTY is the part of the leader's log that could be compacted now.")]
-pub struct Describe {
+pub struct TopicDescribeArgs {
     /// Topics to show [default: all]
     names: Vec<String>,
     /// Also show the configs, with the source of each value
@@ -40,11 +40,11 @@ pub struct Describe {
 }
 
 /// The first offset and the log end offset of a partition; `None` if it has no leader.
-type Offsets = (Option<Offset>, Option<Offset>);
+type OffsetRange = (Option<Offset>, Option<Offset>);
 
 /// Everything that the brokers report about the partitions of the topics.
-struct Partitions {
-    offsets: HashMap<TopicPartition, Offsets>,
+struct PartitionDetails {
+    offsets: HashMap<TopicPartition, OffsetRange>,
     /// The leaders of partitions that are replicated or compacted, as far as they report themselves.
     leaders: HashMap<TopicPartition, Replica>,
     /// The partitions whose replicas are moving.
@@ -54,15 +54,15 @@ struct Partitions {
 }
 
 /// Shows the topics that the user has named, or all.
-pub async fn run(args: &Describe, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let (topics, missing) = chosen(&args.names, admin).await?;
     let is_replicated = topics.iter().flat_map(|topic| &topic.partitions).any(|one| one.replicas.len() > 1);
     let has_controller = !is_replicated || check_controller(admin).await;
     let configs = configs(&topics, admin).await?;
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
-    let is_compacted = |topic: &Topic| Configs { known: known(topic), shown: false }.is_compacted();
-    let partitions = Partitions::load(&topics, is_compacted, has_controller, admin).await?;
+    let is_compacted = |topic: &Topic| TopicConfigs { known: known(topic), shown: false }.is_compacted();
+    let partitions = PartitionDetails::load(&topics, is_compacted, has_controller, admin).await?;
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
         let configs = configs.get(&topic.name).map_or(Ok(&[][..]), |configs| configs.as_deref().map_err(Clone::clone));
@@ -70,11 +70,11 @@ pub async fn run(args: &Describe, admin: &Admin, output: Output) -> Result<(), F
             // With `--configs`, a refusal is an error.
             configs.clone()?;
         }
-        let configs = Configs { known: configs.unwrap_or_default(), shown: args.configs };
-        let described = Described { topic, partitions: &partitions, configs, logs: logs.as_ref() };
+        let configs = TopicConfigs { known: configs.unwrap_or_default(), shown: args.configs };
+        let described = DescribedTopic { topic, partitions: &partitions, configs, logs: logs.as_ref() };
         if output.json { output.line("", &described.json())? } else { described.print(output)? }
     }
-    Failure::of_all(missing)
+    CommandError::of_all(missing)
 }
 
 /// Warns and returns `false` if a node says that it has no contact with an active controller.
@@ -92,7 +92,7 @@ async fn check_controller(admin: &Admin) -> bool {
 }
 
 /// Returns the topics with these names, and failures for those that are missing; without a name all topics that are not internal.
-async fn chosen(names: &[String], admin: &Admin) -> Result<(Vec<Topic>, Vec<Failure>), Failure> {
+async fn chosen(names: &[String], admin: &Admin) -> Result<(Vec<Topic>, Vec<CommandError>), CommandError> {
     if names.is_empty() {
         let mut topics = admin.list_topics().await?;
         topics.retain(|topic| !topic.is_internal);
@@ -111,14 +111,14 @@ async fn chosen(names: &[String], admin: &Admin) -> Result<(Vec<Topic>, Vec<Fail
 
 /// The configs of a topic, and the choice to show them.
 #[derive(Clone, Copy)]
-struct Configs<'a> {
+struct TopicConfigs<'a> {
     /// The configs of the topic; empty if the broker refused to return them.
     known: &'a [TopicConfig],
     /// `true` if the user asked to see the configs.
     shown: bool,
 }
 
-impl Configs<'_> {
+impl TopicConfigs<'_> {
     fn value(&self, key: &str) -> &str {
         let config = self.known.iter().find(|config| config.key == key);
         config.and_then(|config| config.value.as_deref()).unwrap_or_default()
@@ -133,7 +133,7 @@ impl Configs<'_> {
 async fn configs(
     topics: &[Topic],
     admin: &Admin,
-) -> Result<HashMap<String, Result<Vec<TopicConfig>, Refusal>>, Failure> {
+) -> Result<HashMap<String, Result<Vec<TopicConfig>, Refusal>>, CommandError> {
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     if names.is_empty() {
         Ok(HashMap::new())
@@ -142,13 +142,13 @@ async fn configs(
     }
 }
 
-impl Partitions {
+impl PartitionDetails {
     async fn load(
         topics: &[Topic],
         is_compacted: impl Fn(&Topic) -> bool,
         has_controller: bool,
         admin: &Admin,
-    ) -> Result<Partitions, Failure> {
+    ) -> Result<PartitionDetails, CommandError> {
         let named = |topic: &Topic, partition: &Partition| topic_partition(topic, partition);
         let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
         let led: Vec<_> = all.filter(|(_, partition)| partition.leader != BrokerId::NONE).collect();
@@ -156,7 +156,7 @@ impl Partitions {
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
         let told: Vec<_> = led.iter().filter(|(topic, one)| is_copied(one) || is_compacted(topic)).collect();
         let mut partitions =
-            Partitions { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
+            PartitionDetails { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
         if told.is_empty() {
             return Ok(partitions);
         }
@@ -182,8 +182,11 @@ impl Partitions {
     }
 }
 
-async fn offsets(led: Vec<TopicPartition>, admin: &Admin) -> Result<HashMap<TopicPartition, Offsets>, Failure> {
-    let mut offsets: HashMap<TopicPartition, Offsets> = HashMap::new();
+async fn offsets(
+    led: Vec<TopicPartition>,
+    admin: &Admin,
+) -> Result<HashMap<TopicPartition, OffsetRange>, CommandError> {
+    let mut offsets: HashMap<TopicPartition, OffsetRange> = HashMap::new();
     for spec in [OffsetSpec::Earliest, OffsetSpec::Latest] {
         let specs: Vec<_> = led.iter().map(|partition| (partition.clone(), spec)).collect();
         for (partition, found) in admin.list_offsets(&specs).await? {
@@ -199,16 +202,16 @@ fn topic_partition(topic: &Topic, partition: &Partition) -> TopicPartition {
 }
 
 /// A topic with everything that is known about it.
-struct Described<'a> {
+struct DescribedTopic<'a> {
     topic: &'a Topic,
-    partitions: &'a Partitions,
-    configs: Configs<'a>,
-    logs: Option<&'a page_cache::Logs>,
+    partitions: &'a PartitionDetails,
+    configs: TopicConfigs<'a>,
+    logs: Option<&'a page_cache::LogsByPartition>,
 }
 
-impl Described<'_> {
-    fn print(&self, output: Output) -> Result<(), Failure> {
-        let Described { topic, configs, .. } = self;
+impl DescribedTopic<'_> {
+    fn print(&self, output: OutputFormat) -> Result<(), CommandError> {
+        let DescribedTopic { topic, configs, .. } = self;
         let head = format!("{} ({}, id {})", topic.name, plural(topic.partitions.len() as u64, "partition"), topic.id);
         output.line(&head, &Value::Null)?;
         let head = ["  PARTITION", "LEADER", "REPLICAS", "ISR", "BEHIND", "EARLIEST", "LATEST"];
@@ -267,7 +270,7 @@ impl Described<'_> {
         topic
     }
 
-    fn offsets(&self, partition: &Partition) -> Offsets {
+    fn offsets(&self, partition: &Partition) -> OffsetRange {
         self.partitions.offsets.get(&topic_partition(self.topic, partition)).copied().unwrap_or_default()
     }
 
@@ -315,9 +318,9 @@ impl Described<'_> {
 /// Returns the lags of those followers that are out of sync or behind for a while, such as `3: 1,204 records, 12 s`.
 fn behind(followers: &[Follower], isr: &[BrokerId]) -> String {
     let lag = |follower: &Follower| {
-        let lag = Behind::of(follower);
-        let is_shown = !isr.contains(&follower.broker) || lag.is_some_and(Behind::is_shown);
-        let text = lag.map_or("not fetching".to_owned(), Behind::text);
+        let lag = FollowerLag::of(follower);
+        let is_shown = !isr.contains(&follower.broker) || lag.is_some_and(FollowerLag::is_shown);
+        let text = lag.map_or("not fetching".to_owned(), FollowerLag::text);
         is_shown.then(|| format!("{}: {text}", follower.broker))
     };
     followers.iter().filter_map(lag).collect::<Vec<_>>().join("; ")
@@ -328,7 +331,7 @@ fn follower(follower: &Follower) -> Value {
     json!({"broker": follower.broker.0, "lag": follower.lag, "behind_ms": behind_ms})
 }
 
-fn show_configs(configs: &[TopicConfig], output: Output) -> Result<(), Failure> {
+fn show_configs(configs: &[TopicConfig], output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["  CONFIG", "VALUE", "FROM"], &[]);
     for TopicConfig { key, value, source } in configs {
         table.add_row([format!("  {key}"), value.clone().unwrap_or_else(|| "-".to_owned()), source.to_string()]);
@@ -340,7 +343,7 @@ fn config(config: &TopicConfig) -> Value {
     json!({"key": config.key, "value": config.value, "from": config.source.to_string()})
 }
 
-fn described(partition: &Partition, (earliest, latest): Offsets) -> Value {
+fn described(partition: &Partition, (earliest, latest): OffsetRange) -> Value {
     json!({
         "partition": partition.index.0,
         "leader": partition.leader.0,

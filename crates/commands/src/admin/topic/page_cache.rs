@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use client::{LogDescription, PartitionIndex};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::output::formatting::size;
-use crate::output::{Output, table};
+use crate::output::{OutputFormat, table};
 
 /// The logs of a topic by partition, as reported by the leaders.
-pub type Logs = BTreeMap<PartitionIndex, LogDescription>;
+pub type LogsByPartition = BTreeMap<PartitionIndex, LogDescription>;
 
 /// The note under the table of `ottla topic describe --cache` if the brokers report nothing about their page cache.
 const NOT_REPORTED: &str = "  (this broker does not report its page cache; only Ottla brokers do)";
@@ -19,7 +19,7 @@ const NOT_KNOWN: &str =
     "  (-: unknown, because the broker's kernel is too old, or the log has more than 1024 segments)";
 
 /// Prints a table with the size, the cached part and the fetched bytes of each partition's log, for people.
-pub fn show(logs: &Logs, output: Output) -> Result<(), Failure> {
+pub fn show(logs: &LogsByPartition, output: OutputFormat) -> Result<(), CommandError> {
     let head = ["  PARTITION", "SIZE", "CACHED", "CACHED %", "FETCHED", "FROM DISK", "HIT %", "HOT FROM"];
     let mut table = table(&head, &[0, 1, 2, 3, 4, 5, 6, 7]);
     for (index, log) in logs {

@@ -5,10 +5,10 @@ use std::io::{self, Write as _};
 use client::{Admin, BrokerId, Topic, TopicPartition};
 use serde_json::json;
 
-use crate::failure::Failure;
-use crate::output::Output;
+use crate::failure::CommandError;
+use crate::output::OutputFormat;
 use crate::output::formatting::plural;
-use crate::replicas::placement::Placement;
+use crate::replicas::placement::ReplicaPlacer;
 use crate::replicas::{min_in_sync, reassignment};
 
 /// Change the number of replicas of topics, while clients go on
@@ -20,7 +20,7 @@ Examples:
   ottla topic replicas 1 scratch --no-wait
 
 New replicas go to the brokers that have the fewest. Ctrl-C ends the command, but not the change.")]
-pub struct Replicas {
+pub struct TopicReplicasArgs {
     /// New number of replicas of each partition
     #[arg(value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     count: u16,
@@ -36,10 +36,10 @@ pub struct Replicas {
 }
 
 /// Gives each partition of the topics as many replicas as the user wants, and waits until all are in sync.
-pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), Failure> {
+pub async fn run(args: &TopicReplicasArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let count = usize::from(args.count);
     let topics = chosen(args, admin).await?;
-    let mut placement = Placement::load(admin).await?;
+    let mut placement = ReplicaPlacer::load(admin).await?;
     let mut targets: Vec<(TopicPartition, Vec<BrokerId>)> = Vec::new();
     for topic in &topics {
         for partition in topic.partitions.iter().filter(|partition| is_changed(partition.replicas.len(), args)) {
@@ -48,7 +48,7 @@ pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), F
                 let remedy = placement.remedy(BrokerId::NONE);
                 let text =
                     format!("{count} replicas need as many brokers, but only {brokers} can take replicas: {remedy}");
-                return Err(Failure::failed(text));
+                return Err(CommandError::failed(text));
             };
             targets.push((TopicPartition { topic: topic.name.clone(), partition: partition.index }, replicas));
         }
@@ -76,12 +76,12 @@ pub async fn run(args: &Replicas, admin: &Admin, output: Output) -> Result<(), F
 }
 
 /// Returns whether a partition that has `present` replicas gets another number.
-fn is_changed(present: usize, args: &Replicas) -> bool {
+fn is_changed(present: usize, args: &TopicReplicasArgs) -> bool {
     let wanted = usize::from(args.count);
     if args.all { present < wanted } else { present != wanted }
 }
 
-async fn chosen(args: &Replicas, admin: &Admin) -> Result<Vec<Topic>, Failure> {
+async fn chosen(args: &TopicReplicasArgs, admin: &Admin) -> Result<Vec<Topic>, CommandError> {
     if args.all {
         return Ok(admin.list_topics().await?);
     }
@@ -94,6 +94,6 @@ async fn chosen(args: &Replicas, admin: &Admin) -> Result<Vec<Topic>, Failure> {
         }
     }
     // Either all topics are changed or none.
-    Failure::of_all(missing)?;
+    CommandError::of_all(missing)?;
     Ok(topics)
 }

@@ -4,10 +4,10 @@ use std::io::{self, IsTerminal};
 
 use client::{Offset, Start, Timestamp};
 
-use super::format::{Format, Formatter};
+use super::format::{RecordFormat, RecordFormatter};
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
-use crate::output::Output;
+use crate::output::OutputFormat;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,7 +24,7 @@ Examples:
 /// Consume records and print one line for each
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct ConsumeArgs {
     /// Topics to read
     #[arg(required = true, value_name = "TOPIC")]
     pub topics: Vec<String>,
@@ -32,8 +32,8 @@ pub struct Args {
     #[arg(short, long, value_name = "GROUP")]
     pub group: Option<String>,
     /// Protocol by which the group distributes the partitions
-    #[arg(long, value_enum, default_value_t = Protocol::Classic, requires = "group")]
-    pub protocol: Protocol,
+    #[arg(long, value_enum, default_value_t = GroupProtocolArg::Classic, requires = "group")]
+    pub protocol: GroupProtocolArg,
     /// Fixed name of this member, which gets its partitions back after a restart
     #[arg(long, value_name = "NAME", requires = "group")]
     pub instance_id: Option<String>,
@@ -44,7 +44,7 @@ pub struct Args {
     /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), or @MS since 1970. A group begins at its committed offsets, if it has
     /// any
     #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
-    pub from: ReadFrom,
+    pub from: StartPosition,
     /// Wait for more records at the end of the partitions
     #[arg(short, long)]
     pub follow: bool,
@@ -56,8 +56,8 @@ pub struct Args {
     pub max: Option<u64>,
     /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins with the
     /// topic if there are several
-    #[arg(long, value_enum, default_value_t = Format::Value, conflicts_with = "keys")]
-    pub format: Format,
+    #[arg(long, value_enum, default_value_t = RecordFormat::Value, conflicts_with = "keys")]
+    pub format: RecordFormat,
     /// Print key and value; short for --format key-value
     #[arg(short = 'K', long)]
     pub keys: bool,
@@ -71,7 +71,7 @@ pub struct Args {
 
 /// The protocol by which a group distributes its partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Protocol {
+pub enum GroupProtocolArg {
     /// One of the members distributes the partitions
     Classic,
     /// The broker distributes the partitions (KIP-848)
@@ -80,7 +80,7 @@ pub enum Protocol {
 
 /// The first record that a consumer reads in each partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadFrom {
+pub enum StartPosition {
     /// A start that holds for all partitions: an offset, a time, the beginning or the end.
     At(Start),
     /// A start that lies this number of offsets before the end of each partition.
@@ -88,34 +88,35 @@ pub enum ReadFrom {
 }
 
 /// Parses the value of the option `--from`: an offset, a time, `beginning`, `end`, or a number of last records.
-fn read_from(text: &str) -> Result<ReadFrom, InvalidInput> {
+fn read_from(text: &str) -> Result<StartPosition, InvalidInput> {
     let offset = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
     let at = match text {
         "beginning" => Some(Start::Beginning),
         "end" => Some(Start::End),
         text => offset(text).map(|number| Start::Offset(Offset(number))),
     };
-    let last = || text.strip_prefix('-').and_then(offset).map(ReadFrom::Last);
+    let last = || text.strip_prefix('-').and_then(offset).map(StartPosition::Last);
     let time = || match text.strip_prefix('@') {
         Some(ms) => offset(ms),
         None => datetime::parse(text).ok(),
     };
-    let found =
-        last().or(at.map(ReadFrom::At)).or_else(|| time().map(|ms| ReadFrom::At(Start::Timestamp(Timestamp(ms)))));
+    let found = last()
+        .or(at.map(StartPosition::At))
+        .or_else(|| time().map(|ms| StartPosition::At(Start::Timestamp(Timestamp(ms)))));
     found.ok_or_else(|| {
         InvalidInput::new("expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00, or @ and milliseconds since 1970")
     })
 }
 
-impl Args {
+impl ConsumeArgs {
     /// Returns the writer of records in the format that the options select.
-    pub fn formatter(&self, output: Output) -> Formatter {
+    pub fn formatter(&self, output: OutputFormat) -> RecordFormatter {
         let format = match (output.json, self.keys) {
-            (true, _) => Format::Json,
-            (_, true) => Format::KeyValue,
+            (true, _) => RecordFormat::Json,
+            (_, true) => RecordFormat::KeyValue,
             _ => self.format,
         };
-        Formatter {
+        RecordFormatter {
             format,
             with_topic: self.topics.len() > 1,
             key_separator: self.key_separator.clone().into_bytes(),
@@ -131,12 +132,12 @@ mod tests {
 
     #[test]
     fn all_forms_of_from_are_read() {
-        let at = |start| Ok(ReadFrom::At(start));
+        let at = |start| Ok(StartPosition::At(start));
         assert_eq!(read_from("beginning"), at(Start::Beginning));
         assert_eq!(read_from("end"), at(Start::End));
         assert_eq!(read_from("17"), at(Start::Offset(Offset(17))));
-        assert_eq!(read_from("-10"), Ok(ReadFrom::Last(10)));
-        assert_eq!(read_from("-0"), Ok(ReadFrom::Last(0)));
+        assert_eq!(read_from("-10"), Ok(StartPosition::Last(10)));
+        assert_eq!(read_from("-0"), Ok(StartPosition::Last(0)));
         let time = at(Start::Timestamp(Timestamp(1_700_000_000_000)));
         for text in ["@1700000000000", "2023-11-14T22:13:20Z", "2023-11-14 23:13:20+01:00", "2023-11-14T22:13:20"] {
             assert_eq!(read_from(text), time, "{text}");

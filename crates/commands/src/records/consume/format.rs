@@ -6,12 +6,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::ConsumerRecord;
 
-use crate::output::escape::{Keep, escaped};
+use crate::output::escape::{KeptControlChars, escaped};
 use crate::output::formatting::time;
 
 /// The format of the line that is printed for each record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Format {
+pub enum RecordFormat {
     /// Only the value
     Value,
     /// The key and the value
@@ -23,31 +23,31 @@ pub enum Format {
 }
 
 /// A writer that prints records in one format.
-pub struct Formatter {
+pub struct RecordFormatter {
     /// The format of the line that is printed for each record.
-    pub format: Format,
-    /// `true` if lines of [`Format::Full`] begin with the topic, because several topics are read.
+    pub format: RecordFormat,
+    /// `true` if lines of [`RecordFormat::Full`] begin with the topic, because several topics are read.
     pub with_topic: bool,
     /// The text that is printed between a record's key and value.
     pub key_separator: Vec<u8>,
     /// The text that is printed for a key or value that is null.
     pub null: Vec<u8>,
-    /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in [`Format::Full`].
+    /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in [`RecordFormat::Full`].
     pub is_terminal: bool,
 }
 
-impl Formatter {
+impl RecordFormatter {
     /// Writes the line for a record, with its line end.
     pub fn write(&self, out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
         match self.format {
-            Format::Value => self.write_field(out, record.value.as_deref())?,
-            Format::KeyValue => {
+            RecordFormat::Value => self.write_field(out, record.value.as_deref())?,
+            RecordFormat::KeyValue => {
                 self.write_field(out, record.key.as_deref())?;
                 out.write_all(&self.key_separator)?;
                 self.write_field(out, record.value.as_deref())?;
             }
-            Format::Full => self.write_full(out, record)?,
-            Format::Json => write_json(out, record)?,
+            RecordFormat::Full => self.write_full(out, record)?,
+            RecordFormat::Json => write_json(out, record)?,
         }
         out.write_all(b"\n")
     }
@@ -55,8 +55,10 @@ impl Formatter {
     fn write_field(&self, out: &mut impl Write, bytes: Option<&[u8]>) -> io::Result<()> {
         match bytes {
             None => out.write_all(&self.null),
-            Some(bytes) if self.format == Format::Full => out.write_all(escaped(bytes, Keep::Nothing).as_bytes()),
-            Some(bytes) if self.is_terminal => out.write_all(escaped(bytes, Keep::Layout).as_bytes()),
+            Some(bytes) if self.format == RecordFormat::Full => {
+                out.write_all(escaped(bytes, KeptControlChars::Nothing).as_bytes())
+            }
+            Some(bytes) if self.is_terminal => out.write_all(escaped(bytes, KeptControlChars::Layout).as_bytes()),
             Some(bytes) => out.write_all(bytes),
         }
     }

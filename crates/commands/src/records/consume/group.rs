@@ -11,11 +11,11 @@ use client::{
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
-use super::args::{Args, Protocol, ReadFrom};
-use super::format::Formatter;
-use crate::connection::options::Connect;
-use crate::failure::Failure;
-use crate::input::signals::Signals;
+use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
+use super::format::RecordFormatter;
+use crate::connection::options::ConnectionArgs;
+use crate::failure::CommandError;
+use crate::input::signals::SignalListener;
 
 /// The time between two commits of the offsets of printed records.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,16 +26,21 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Prints records as a member of the group `name` until the end that the partitions had when they were assigned, the largest
 /// number of records, or Ctrl-C.
-pub async fn run(args: &Args, name: &str, formatter: &Formatter, connect: &Connect) -> Result<(), Failure> {
+pub async fn run(
+    args: &ConsumeArgs,
+    name: &str,
+    formatter: &RecordFormatter,
+    connect: &ConnectionArgs,
+) -> Result<(), CommandError> {
     let client = connect.client().await?;
     let mut consumer = client.group_consumer(config(args, name)?);
     let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
     require_topics(&client, &topics).await?;
     // A signal after the join must not end the process before the member has left the group.
-    let mut signals = Signals::listen()?;
+    let mut signals = SignalListener::listen()?;
     consumer.subscribe(&topics);
-    let mut reader = Reader {
-        out: Out::start(),
+    let mut reader = GroupReader {
+        out: StdoutWriter::start(),
         left: args.max.unwrap_or(u64::MAX),
         ends: (!args.follow).then(HashMap::new),
         admin: client.admin(),
@@ -50,17 +55,17 @@ pub async fn run(args: &Args, name: &str, formatter: &Formatter, connect: &Conne
     };
     let finished = match flushed {
         // Offsets of records that weren't printed are not committed.
-        Ok(()) => consumer.commit().await.or_else(ignore_not_member).map_err(Failure::from),
+        Ok(()) => consumer.commit().await.or_else(ignore_not_member).map_err(CommandError::from),
         failed => failed,
     };
     // The member leaves even after an error, so that its partitions go to others at once.
     let closed = consumer.close(CLOSE_TIMEOUT).await;
-    finished.and(closed.map_err(Failure::from))
+    finished.and(closed.map_err(CommandError::from))
 }
 
 /// Standard output, written by a separate thread, so that the member's heartbeats continue while the reader of the output is
 /// slow.
-struct Out {
+struct StdoutWriter {
     /// The formatted lines that are not handed to the writing thread yet.
     formatted: Vec<u8>,
     writer: mpsc::Sender<WriteRequest>,
@@ -69,8 +74,8 @@ struct Out {
 /// The lines to write to stdout, and the channel that returns their buffer empty, or the error.
 type WriteRequest = (Vec<u8>, oneshot::Sender<io::Result<Vec<u8>>>);
 
-impl Out {
-    fn start() -> Out {
+impl StdoutWriter {
+    fn start() -> StdoutWriter {
         let (writer, mut written) = mpsc::channel::<WriteRequest>(1);
         std::thread::spawn(move || {
             let mut out = io::stdout().lock();
@@ -81,21 +86,21 @@ impl Out {
                 let _ = done.send(outcome.map(|()| formatted));
             }
         });
-        Out { formatted: Vec::with_capacity(BUFFER_BYTES), writer }
+        StdoutWriter { formatted: Vec::with_capacity(BUFFER_BYTES), writer }
     }
 
     /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which lines were
     /// written.
-    async fn flush(&mut self, signals: &mut Signals) -> Result<(), Failure> {
+    async fn flush(&mut self, signals: &mut SignalListener) -> Result<(), CommandError> {
         if self.formatted.is_empty() {
             return Ok(());
         }
         let (done, written) = oneshot::channel();
-        let gone = || Failure::failed("cannot write to standard output");
+        let gone = || CommandError::failed("cannot write to standard output");
         self.writer.send((std::mem::take(&mut self.formatted), done)).await.map_err(|_| gone())?;
         tokio::select! {
             outcome = written => self.formatted = outcome.map_err(|_| gone())??,
-            () = signals.next() => return Err(Failure::failed("interrupted while standard output was blocked")),
+            () = signals.next() => return Err(CommandError::failed("interrupted while standard output was blocked")),
         }
         Ok(())
     }
@@ -108,31 +113,31 @@ fn ignore_not_member(error: client::GroupError) -> Result<(), client::GroupError
 }
 
 /// Fails if a topic doesn't exist. A group could wait for it, but a user has probably mistyped its name.
-async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), Failure> {
+async fn require_topics(client: &Client, topics: &[&str]) -> Result<(), CommandError> {
     for (_, topic) in client.admin().describe_topics(topics).await? {
         topic?;
     }
     Ok(())
 }
 
-fn isolation(args: &Args) -> Isolation {
+fn isolation(args: &ConsumeArgs) -> Isolation {
     if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted }
 }
 
-fn config(args: &Args, name: &str) -> Result<GroupConfig, Failure> {
+fn config(args: &ConsumeArgs, name: &str) -> Result<GroupConfig, CommandError> {
     let reset = match args.from {
-        ReadFrom::At(Start::Beginning) => Reset::Earliest,
-        ReadFrom::At(Start::End) => Reset::Latest,
+        StartPosition::At(Start::Beginning) => Reset::Earliest,
+        StartPosition::At(Start::End) => Reset::Latest,
         _ => {
-            return Err(Failure::usage(
+            return Err(CommandError::usage(
                 "with --group, --from is `beginning` or `end`; `ottla group reset` changes the offsets of the group",
             ));
         }
     };
     Ok(GroupConfig {
         protocol: match args.protocol {
-            Protocol::Classic => GroupProtocol::Classic,
-            Protocol::Consumer => GroupProtocol::Consumer,
+            GroupProtocolArg::Classic => GroupProtocol::Classic,
+            GroupProtocolArg::Consumer => GroupProtocol::Consumer,
         },
         instance_id: args.instance_id.clone(),
         assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
@@ -144,8 +149,8 @@ fn config(args: &Args, name: &str) -> Result<GroupConfig, Failure> {
 }
 
 /// The state of `ottla consume --group` while it reads.
-struct Reader<'a> {
-    out: Out,
+struct GroupReader<'a> {
+    out: StdoutWriter,
     /// The number of records that may still be printed, which `--max` limits.
     left: u64,
     /// The offset at which to stop in each assigned partition; `None` with `--follow`.
@@ -153,12 +158,12 @@ struct Reader<'a> {
     admin: Admin,
     isolation: Isolation,
     last_commit: Instant,
-    formatter: &'a Formatter,
+    formatter: &'a RecordFormatter,
 }
 
-impl Reader<'_> {
+impl GroupReader<'_> {
     /// Prints records until the end of the partitions, the largest number of records, or a signal.
-    async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut Signals) -> Result<(), Failure> {
+    async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut SignalListener) -> Result<(), CommandError> {
         while self.left > 0 {
             if let Some(record) = consumer.next_now() {
                 self.formatter.write(&mut self.out.formatted, &record)?;
@@ -195,8 +200,8 @@ impl Reader<'_> {
         &mut self,
         event: GroupEvent,
         consumer: &mut GroupConsumer,
-        signals: &mut Signals,
-    ) -> Result<(), Failure> {
+        signals: &mut SignalListener,
+    ) -> Result<(), CommandError> {
         match event {
             GroupEvent::Record(record) => {
                 self.formatter.write(&mut self.out.formatted, &record)?;

@@ -24,7 +24,7 @@ exit code 130 after Ctrl-C. In both cases it reports which lines are stored.";
 /// Produce one record for each line of a file or of stdin
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub struct Args {
+pub struct ProduceArgs {
     /// Topic for the records
     pub topic: String,
     /// File with the lines [default: stdin]
@@ -76,7 +76,7 @@ pub struct Args {
 /// The key and the value of a record; `None` for one that is null.
 type KeyValue<'l> = (Option<&'l [u8]>, Option<&'l [u8]>);
 
-impl Args {
+impl ProduceArgs {
     /// Returns whether each line has a key before its value.
     pub fn has_keys(&self) -> bool {
         self.keys || self.key_separator.is_some()

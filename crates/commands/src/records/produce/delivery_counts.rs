@@ -7,10 +7,10 @@ use client::{Acks, Admin, Delivered, Delivery, ErrorCode, SendError};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 
-use super::args::Args;
-use super::progress::Progress;
-use crate::failure::{Failure, Kind};
-use crate::input::signals::Caught;
+use super::args::ProduceArgs;
+use super::progress::ProduceProgress;
+use crate::failure::{CommandError, FailureKind};
+use crate::input::signals::StopSignal;
 use crate::output::formatting::{count, plural};
 
 /// The largest number of failures that are listed on stderr without `--keep-going`. The final error counts all of them.
@@ -19,16 +19,16 @@ const LISTED_MAX: u32 = 10;
 const REPORT_AFTER: Duration = Duration::from_secs(10);
 
 /// A line of the input, with the pending delivery of its record or the reason why it wasn't sent.
-pub struct Line {
+pub struct SentLine {
     /// The number of the line, from 1.
     pub number: u64,
     /// The length of the line in bytes, without its line end.
     pub len: usize,
-    pub delivery: Result<Delivery, Failure>,
+    pub delivery: Result<Delivery, CommandError>,
 }
 
 /// The counts of input lines whose records were stored, failed, or have no known result.
-pub struct Tally {
+pub struct DeliveryCounts {
     /// The number of input lines whose records the broker has acknowledged; with `--acks 0`, the number of lines sent.
     pub stored: u64,
     /// The total length of the lines counted in `stored`, in bytes without line ends.
@@ -38,16 +38,16 @@ pub struct Tally {
     /// The number of input lines without an acknowledgement when a signal ended the command. Their records may be stored.
     unknown: u64,
     /// The number of the first line that wasn't delivered, with the kind of its failure, which decides the exit code.
-    first_failed: Option<(u64, Kind)>,
+    first_failed: Option<(u64, FailureKind)>,
     /// The number of lines after the first failed one whose records are stored.
     stored_after_failure: u64,
     /// The number of the last line that was sent.
     last: u64,
     /// Consecutive lines that failed for the same reason and aren't reported yet.
-    unreported: Option<Failed>,
+    unreported: Option<FailedLines>,
     /// The number of failures that were reported on stderr.
     listed: u32,
-    progress: Progress,
+    progress: ProduceProgress,
     /// The word for a delivered line in messages: `stored`, or `sent` without acknowledgements.
     done: &'static str,
     /// The notification that stops the sending of further lines after a failure; `None` with `--keep-going`.
@@ -60,16 +60,21 @@ pub struct Tally {
 
 /// Consecutive input lines whose records weren't delivered for the same reason.
 #[derive(Debug, PartialEq, Eq)]
-struct Failed {
+struct FailedLines {
     first: u64,
     last: u64,
     reason: String,
 }
 
-impl Tally {
-    /// Returns a tally that has counted no lines. `stop` is notified of failures, to stop the sending of further lines.
-    pub fn new(args: &Args, admin: Admin, progress: Progress, stop: Option<Arc<Notify>>) -> Tally {
-        Tally {
+impl DeliveryCounts {
+    /// Returns counts of zero. `stop` is notified of failures, to stop the sending of further lines.
+    pub fn new(
+        args: &ProduceArgs,
+        admin: Admin,
+        progress: ProduceProgress,
+        stop: Option<Arc<Notify>>,
+    ) -> DeliveryCounts {
+        DeliveryCounts {
             stored: 0,
             stored_bytes: 0,
             failed: 0,
@@ -89,7 +94,7 @@ impl Tally {
     }
 
     /// Waits for the result of each line's record, in order, and counts it, until no more lines are sent.
-    pub async fn count(mut self, mut lines: mpsc::Receiver<Line>) -> Tally {
+    pub async fn count(mut self, mut lines: mpsc::Receiver<SentLine>) -> DeliveryCounts {
         loop {
             let line = match lines.try_recv() {
                 Ok(line) => line,
@@ -135,7 +140,7 @@ impl Tally {
                     }
                     error => error.to_string(),
                 };
-                self.fail(number, Failure::from(error).kind(), reason);
+                self.fail(number, CommandError::from(error).kind(), reason);
             }
         }
     }
@@ -168,14 +173,14 @@ impl Tally {
     }
 
     /// Counts a line whose record wasn't delivered, and stops the sending of further lines unless `--keep-going` is set.
-    fn fail(&mut self, number: u64, kind: Kind, reason: String) {
+    fn fail(&mut self, number: u64, kind: FailureKind, reason: String) {
         self.failed += 1;
         self.first_failed.get_or_insert((number, kind));
         match &mut self.unreported {
             Some(failed) if failed.last + 1 == number && failed.reason == reason => failed.last = number,
             _ => {
                 self.report();
-                self.unreported = Some(Failed { first: number, last: number, reason });
+                self.unreported = Some(FailedLines { first: number, last: number, reason });
             }
         }
         if let Some(stop) = &self.stop {
@@ -185,7 +190,7 @@ impl Tally {
 
     /// Reports the collected failed lines on stderr, with their reason.
     fn report(&mut self) {
-        let Some(Failed { first, last, reason }) = self.unreported.take() else { return };
+        let Some(FailedLines { first, last, reason }) = self.unreported.take() else { return };
         self.listed += 1;
         if self.stop.is_none() || self.listed <= LISTED_MAX {
             let lines =
@@ -196,12 +201,12 @@ impl Tally {
 
     /// Returns the result of the command, which decides its exit code. `signal` is the signal that ended the command, if there
     /// was one.
-    pub fn verdict(&self, signal: Option<Caught>) -> Result<(), Failure> {
+    pub fn verdict(&self, signal: Option<StopSignal>) -> Result<(), CommandError> {
         let message = self.summary(signal.is_some());
         match (signal, self.first_failed) {
-            (Some(Caught::Interrupt), _) => Err(Failure::of(Kind::Interrupted, message)),
-            (Some(Caught::Terminate), _) => Err(Failure::of(Kind::Terminated, message)),
-            (None, Some((_, kind))) => Err(Failure::of(kind, message)),
+            (Some(StopSignal::Interrupt), _) => Err(CommandError::of(FailureKind::Interrupted, message)),
+            (Some(StopSignal::Terminate), _) => Err(CommandError::of(FailureKind::Terminated, message)),
+            (None, Some((_, kind))) => Err(CommandError::of(kind, message)),
             (None, None) => Ok(()),
         }
     }
@@ -214,7 +219,7 @@ impl Tally {
     /// Returns a sentence about the stored lines, such as `249 of the first 250 lines are stored, 233 of them after line 17; no
     /// later line was sent`. The last part is there if `no_more_sent` is set, and always without `--keep-going`.
     pub fn summary(&self, no_more_sent: bool) -> String {
-        let Tally { stored, last, done, .. } = self;
+        let DeliveryCounts { stored, last, done, .. } = self;
         let mut summary = match (stored, last) {
             (_, 0) => return "no line was sent".to_owned(),
             (0, _) => format!("no line is {done}"),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tokio::sync::mpsc;
 
-use crate::failure::Failure;
+use crate::failure::CommandError;
 use crate::input::file;
 
 /// The number of bytes that are read from the input at a time.
@@ -21,7 +21,7 @@ const UTF_8: &[u8] = b"\xef\xbb\xbf";
 const UTF_16: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
 
 /// The input of `ottla produce`, in chunks of whole lines. Only the last line of the input may lack its line end.
-pub struct Input {
+pub struct InputLines {
     chunks: mpsc::Receiver<io::Result<Vec<u8>>>,
     /// The length of the input file in bytes; `None` for stdin.
     len: Option<u64>,
@@ -31,10 +31,10 @@ pub struct Input {
     begun: bool,
 }
 
-impl Input {
+impl InputLines {
     /// Starts to read the file `path`, or stdin without one. `raw` keeps the CR of lines that end with CRLF, and a byte-order
     /// mark.
-    pub fn open(path: Option<&Path>, raw: bool) -> Result<Input, Failure> {
+    pub fn open(path: Option<&Path>, raw: bool) -> Result<InputLines, CommandError> {
         let (sender, chunks) = mpsc::channel(CHUNKS_AHEAD);
         let len = match path {
             None => {
@@ -47,7 +47,7 @@ impl Input {
                 Some(len)
             }
         };
-        Ok(Input { chunks, len, raw, begun: false })
+        Ok(InputLines { chunks, len, raw, begun: false })
     }
 
     /// Returns the length of the input file in bytes; `None` for stdin.
@@ -60,18 +60,18 @@ impl Input {
     /// # Errors
     /// The input can't be read, a line has more than [`LINE_MAX`] bytes, or lines don't end with the byte LF, because the input
     /// is UTF-16 or has CR in place of LF.
-    pub async fn next(&mut self) -> Result<Option<Vec<u8>>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         let Some(mut chunk) = self.chunks.recv().await.transpose()? else { return Ok(None) };
         if !std::mem::replace(&mut self.begun, true) && !self.raw {
             if UTF_16.iter().any(|mark| chunk.starts_with(mark)) {
                 let message =
                     "the input is UTF-16: `iconv -f UTF-16 -t UTF-8` converts it, --raw-lines sends it unchanged";
-                return Err(Failure::failed(message));
+                return Err(CommandError::failed(message));
             }
             if chunk.ends_with(b"\r") {
                 let message =
                     "the input has CR in place of LF: `tr '\\r' '\\n'` converts it, --raw-lines sends it as one line";
-                return Err(Failure::failed(message));
+                return Err(CommandError::failed(message));
             }
             if chunk.starts_with(UTF_8) {
                 chunk.drain(..UTF_8.len());
@@ -80,7 +80,7 @@ impl Input {
         Ok(Some(chunk))
     }
 
-    /// Returns the lines of a chunk that [`Input::next`] returned, without their line ends.
+    /// Returns the lines of a chunk that [`InputLines::next`] returned, without their line ends.
     pub fn lines_of<'c>(&self, chunk: &'c [u8]) -> impl Iterator<Item = &'c [u8]> + use<'c> {
         split(chunk, self.raw)
     }
@@ -138,9 +138,9 @@ mod tests {
     use super::*;
 
     /// An input for tests that returns at most this number of bytes per read.
-    struct Slowly<'a>(&'a [u8], usize);
+    struct ShortReads<'a>(&'a [u8], usize);
 
-    impl Read for Slowly<'_> {
+    impl Read for ShortReads<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             let len = self.1.min(self.0.len()).min(buffer.len());
             buffer[..len].copy_from_slice(&self.0[..len]);
@@ -150,7 +150,7 @@ mod tests {
     }
 
     fn lines(text: &[u8], at_a_time: usize, raw: bool) -> Vec<Vec<u8>> {
-        let (mut input, mut rest, mut lines) = (Slowly(text, at_a_time), Vec::new(), Vec::new());
+        let (mut input, mut rest, mut lines) = (ShortReads(text, at_a_time), Vec::new(), Vec::new());
         while let Some(chunk) = read_chunk(&mut input, &mut rest).unwrap() {
             lines.extend(split(&chunk, raw).map(<[u8]>::to_vec));
         }

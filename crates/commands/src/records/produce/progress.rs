@@ -13,17 +13,17 @@ const SHOWN_AFTER: Duration = Duration::from_secs(1);
 
 /// A progress bar on stderr, hidden if that isn't a terminal. Clones share the bar.
 #[derive(Clone)]
-pub struct Progress {
+pub struct ProduceProgress {
     started: Instant,
     bar: ProgressBar,
 }
 
-impl Progress {
+impl ProduceProgress {
     /// Starts the clock of the progress bar. `len` is the length of the input in bytes, if it is known. With `json` the bar is
     /// hidden.
-    pub fn start(len: Option<u64>, json: bool) -> Progress {
+    pub fn start(len: Option<u64>, json: bool) -> ProduceProgress {
         let watched = !json && io::stderr().is_terminal();
-        Progress { started: Instant::now(), bar: if watched { bar(len) } else { ProgressBar::hidden() } }
+        ProduceProgress { started: Instant::now(), bar: if watched { bar(len) } else { ProgressBar::hidden() } }
     }
 
     /// Shows the number of bytes read and of lines sent in the progress bar, which appears a second after the start.

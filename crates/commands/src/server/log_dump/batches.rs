@@ -6,15 +6,21 @@ use client::Offset;
 use record::{Batch, BatchError, BatchHeader, Compression, HEADER_LEN, Limits, ProducerId, Record, RecordError};
 use serde_json::{Map, Value, json};
 
-use super::damage::Damage;
+use super::damage::FileDamage;
 use crate::output::formatting::{insert_bytes, time};
 
 /// Writes a line for each batch of a segment file, and with `records` also for their records. Returns the first damage.
 ///
 /// Continues after a batch with a wrong checksum, because its length may still be right.
-pub fn dump(input: impl Read, len: u64, records: bool, json: bool, out: &mut impl Write) -> io::Result<Option<Damage>> {
-    let mut segment = Segment { input, position: 0, len, bytes: Vec::new() };
-    let mut printer = Printer { json, records, scratch: Vec::new() };
+pub fn dump(
+    input: impl Read,
+    len: u64,
+    records: bool,
+    json: bool,
+    out: &mut impl Write,
+) -> io::Result<Option<FileDamage>> {
+    let mut segment = SegmentReader { input, position: 0, len, bytes: Vec::new() };
+    let mut printer = BatchPrinter { json, records, scratch: Vec::new() };
     if !json {
         printer.write_head(out)?;
     }
@@ -24,18 +30,18 @@ pub fn dump(input: impl Read, len: u64, records: bool, json: bool, out: &mut imp
         match segment.next()? {
             Ok(None) => return Ok(damage),
             Ok(Some(batch)) => {
-                let verdict = Verdict::of(&batch, next_offset, &mut printer.scratch);
+                let verdict = BatchCheck::of(&batch, next_offset, &mut printer.scratch);
                 next_offset = batch.header().next_offset();
                 printer.write_batch(out, position, &batch, &verdict)?;
-                damage = damage.or(verdict.reason.map(|reason| Damage { position, reason }));
+                damage = damage.or(verdict.reason.map(|reason| FileDamage { position, reason }));
             }
-            Err(error) => return Ok(damage.or(Some(Damage { position, reason: error.to_string() }))),
+            Err(error) => return Ok(damage.or(Some(FileDamage { position, reason: error.to_string() }))),
         }
     }
 }
 
 /// A segment file that is read batch by batch.
-struct Segment<R> {
+struct SegmentReader<R> {
     input: R,
     /// The position of the next batch in the file, in bytes.
     position: u64,
@@ -44,7 +50,7 @@ struct Segment<R> {
     bytes: Vec<u8>,
 }
 
-impl<R: Read> Segment<R> {
+impl<R: Read> SegmentReader<R> {
     /// Returns the next batch, of which only the length is checked; `None` at the end of the file.
     fn next(&mut self) -> io::Result<Result<Option<Batch<'_>>, BatchError>> {
         let present = self.len.saturating_sub(self.position);
@@ -72,14 +78,14 @@ impl<R: Read> Segment<R> {
 }
 
 /// The result of checking a batch: its checksum, offsets and records.
-struct Verdict {
+struct BatchCheck {
     crc_ok: bool,
     /// A description of the damage; `None` for an intact batch.
     reason: Option<String>,
 }
 
-impl Verdict {
-    fn of(batch: &Batch<'_>, next_offset: Offset, scratch: &mut Vec<u8>) -> Verdict {
+impl BatchCheck {
+    fn of(batch: &Batch<'_>, next_offset: Offset, scratch: &mut Vec<u8>) -> BatchCheck {
         let crc_ok = batch.crc_ok();
         let base_offset = batch.header().base_offset;
         let reason = if !crc_ok {
@@ -89,7 +95,7 @@ impl Verdict {
         } else {
             check_records(batch, scratch).err().map(|error| error.to_string())
         };
-        Verdict { crc_ok, reason }
+        BatchCheck { crc_ok, reason }
     }
 }
 
@@ -97,13 +103,13 @@ fn check_records(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<(), RecordE
     batch.records(&limits(), scratch)?.try_for_each(|record| record.map(|_| ()))
 }
 
-struct Printer {
+struct BatchPrinter {
     json: bool,
     records: bool,
     scratch: Vec<u8>,
 }
 
-impl Printer {
+impl BatchPrinter {
     fn write_head(&self, out: &mut impl Write) -> io::Result<()> {
         writeln!(
             out,
@@ -117,7 +123,7 @@ impl Printer {
         out: &mut impl Write,
         position: u64,
         batch: &Batch<'_>,
-        verdict: &Verdict,
+        verdict: &BatchCheck,
     ) -> io::Result<()> {
         if self.json {
             return self.write_json(out, position, batch, verdict);
@@ -156,7 +162,7 @@ impl Printer {
         out: &mut impl Write,
         position: u64,
         batch: &Batch<'_>,
-        verdict: &Verdict,
+        verdict: &BatchCheck,
     ) -> io::Result<()> {
         let mut object = header_json(position, batch.header(), verdict);
         if self.records {
@@ -206,7 +212,7 @@ fn write_record(out: &mut impl Write, record: &Record<'_>) -> io::Result<()> {
     writeln!(out)
 }
 
-fn header_json(position: u64, header: &BatchHeader, verdict: &Verdict) -> Value {
+fn header_json(position: u64, header: &BatchHeader, verdict: &BatchCheck) -> Value {
     let attributes = header.attributes;
     json!({
         "base_offset": header.base_offset.0,

@@ -3,13 +3,13 @@
 use record::BrokerId;
 
 use super::*;
-use crate::settings::consumer_group_bounds::Bounds;
+use crate::settings::consumer_group_bounds::ValueRange;
 
-const RULES: Rules = Rules {
-    bounds: ConsumerBounds {
-        session_timeout: Bounds { least: 40_000, most: 50_000 },
-        heartbeat_interval: Bounds { least: 1, most: 2 },
-        assignment_interval: Bounds { least: 0, most: 0 },
+const RULES: DynamicConfigValidator = DynamicConfigValidator {
+    bounds: ConsumerGroupBounds {
+        session_timeout: ValueRange { least: 40_000, most: 50_000 },
+        heartbeat_interval: ValueRange { least: 1, most: 2 },
+        assignment_interval: ValueRange { least: 0, most: 0 },
     },
     log_dirs: Vec::new(),
 };
@@ -206,7 +206,7 @@ fn lists_have_the_default_to_which_clients_append() {
 #[test]
 fn configs_of_protection_are_stored_unless_a_listener_would_ignore_them() {
     let file = Some(("f".to_owned(), "listeners=SSL://:1,PLAINTEXT://:2".to_owned()));
-    let config = Config::load(&crate::Sources { file, ..crate::Sources::default() }).unwrap().config;
+    let config = Config::load(&crate::StartupSources { file, ..crate::StartupSources::default() }).unwrap().config;
     let broker = ConfigResource::Broker(config.node_id);
     for (name, value, is_stored) in [
         ("sasl.enabled.mechanisms", "", true),

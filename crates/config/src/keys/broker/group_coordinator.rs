@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use crate::definition::key::{Key, Scope, int, list, long, short, text};
+use crate::definition::key::{ConfigKey, UpdateMode, int, list, long, short, text};
 use crate::definition::unsupported_reasons::{LOAD_BUFFER, NO_GROUP_BUFFERS, NO_GROUP_THREADS, NO_LINGER};
-use crate::definition::validator::Valid;
+use crate::definition::validator::Validator;
 use crate::definition::value_parsers::{millis, number, put};
 use crate::error::InvalidValue;
 use crate::settings::Config;
 use crate::settings::group_coordinator::{assignors, codec, migration_policy, serves_consumer_protocol};
 
 /// All configuration keys of the group coordinator, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.initial.rebalance.delay.ms")
         .default("3000")
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.initial_rebalance_delay, millis(v)))
@@ -41,7 +41,7 @@ pub const KEYS: &[Key<Config>] = &[
     int("group.coordinator.cached.buffer.max.bytes")
         .default("1048588")
         .at_least(524_288)
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .no_effect(NO_GROUP_BUFFERS)
         .doc("The size of the largest write buffer that the coordinator keeps."),
     list("group.coordinator.rebalance.protocols")
@@ -57,7 +57,7 @@ pub const KEYS: &[Key<Config>] = &[
     int("group.consumer.assignment.interval.ms")
         .default("1000")
         .at_least(0)
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.consumer.assignment_interval, millis(v)))
         .doc("The shortest time between two assignments of a consumer group's partitions."),
     int("group.consumer.max.assignment.interval.ms")
@@ -111,7 +111,7 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("The largest number of members of a consumer group."),
     text("group.consumer.migration.policy")
         .default("bidirectional")
-        .valid(Valid::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]))
+        .valid(Validator::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]))
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.consumer.migration, migration_policy(v)))
         .doc("The directions in which a group may change between the classic and the consumer protocol."),
     int("group.consumer.regex.refresh.interval.ms")

@@ -1,13 +1,13 @@
 //! Lists the configuration keys of metrics and quotas.
 
-use crate::definition::key::{Key, Scope, class, int, list, long, text};
+use crate::definition::key::{ConfigKey, UpdateMode, class, int, list, long, text};
 use crate::definition::unsupported_reasons::{NO_JVM, NO_POLICIES, ONE_MOVE, ONE_RATE_WINDOW};
 use crate::definition::value_parsers::{number, put};
 use crate::settings::Config;
 use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE};
 
 /// All configuration keys of metrics and quotas, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     int("kafka.metrics.polling.interval.secs")
         .default("10")
         .at_least(1)
@@ -19,7 +19,7 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("Java classes that report the broker's older metrics."),
     list("metric.reporters")
         .default("org.apache.kafka.common.metrics.JmxReporter")
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .no_effect(NO_JVM)
         .doc("Java classes that report metrics."),
     int("metrics.num.samples")
@@ -80,21 +80,21 @@ pub const KEYS: &[Key<Config>] = &[
     long(LEADER_RATE)
         .default("9223372036854775807")
         .at_least(0)
-        .scope(Scope::RunTime)
+        .scope(UpdateMode::RunTime)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.leader, number(v)))
         .doc("The largest number of bytes per second that leaders on this broker send to throttled replicas."),
     long(FOLLOWER_RATE)
         .default("9223372036854775807")
         .at_least(0)
-        .scope(Scope::RunTime)
+        .scope(UpdateMode::RunTime)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.follower, number(v)))
         .doc("The largest number of bytes per second that throttled replicas on this broker fetch."),
     long("replica.alter.log.dirs.io.max.bytes.per.second")
         .default("9223372036854775807")
         .at_least(0)
-        .scope(Scope::RunTime)
+        .scope(UpdateMode::RunTime)
         .internal()
         .no_effect(ONE_MOVE)
         .doc("The largest number of bytes per second that moves between log directories copy."),

@@ -2,7 +2,7 @@
 
 use metadata::decide::AlterConfigs;
 
-use crate::definition::key::{Key, Scope, flag, long, text};
+use crate::definition::key::{ConfigKey, UpdateMode, flag, long, text};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::error::InvalidValue;
 use crate::settings::Config;
@@ -12,7 +12,7 @@ pub const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
 
 /// All configuration keys that only Ottla has. They are internal, so that clients get the same list of configs as from Kafka, unless
 /// somebody has set them.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     text("ottla.audit.log")
         .default("")
         .internal()
@@ -38,14 +38,14 @@ pub const KEYS: &[Key<Config>] = &[
              defaults for new topics. Empty: there is none.",
         ),
     // `in_force::flag` reads the value.
-    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(Scope::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(UpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),
     long(SCRUB_INTERVAL)
         .default("1209600000")
         .at_least(0)
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.scrub_interval, millis(v)))
         .doc(

@@ -1,6 +1,6 @@
 //! Lists the configuration keys of the metadata quorum, and of brokers that register with it.
 
-use crate::definition::key::{Key, flag, int, list, long};
+use crate::definition::key::{ConfigKey, flag, int, list, long};
 use crate::definition::unsupported_reasons::{
     AUTO_JOIN, NO_QUORUM_LINGER, NO_TIMING_LOGS, ONE_ELECTION_TIMEOUT, OWN_METADATA, PART_SIZES,
 };
@@ -9,7 +9,7 @@ use crate::settings::Config;
 use crate::settings::cluster::{addresses, period, voters};
 
 /// All configuration keys of the metadata quorum, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     int("broker.heartbeat.interval.ms")
         .default("2000")
         .obeyed(|c: &mut Config, v| put(&mut c.cluster.times.heartbeat_interval, period(v)))

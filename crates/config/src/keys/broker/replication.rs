@@ -1,13 +1,13 @@
 //! Lists the configuration keys of replication and leadership between brokers.
 
-use crate::definition::key::{Key, Scope, flag, int, long, text};
+use crate::definition::key::{ConfigKey, UpdateMode, flag, int, long, text};
 use crate::definition::unsupported_reasons::{NO_CALLS, OTHER_CHECKPOINTS, SYSTEM_BUFFERS, UNCLEAN_AT_ONCE};
 use crate::definition::value_parsers::{boolean, millis, number, put};
 use crate::settings::Config;
 use crate::settings::replication::{bytes, seconds, selector, wait};
 
 /// All configuration keys of replication and leadership between brokers, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     flag("auto.leader.rebalance.enable")
         .default("true")
         .obeyed(|c: &mut Config, v| put(&mut c.replication.balances_leaders, boolean(v)))
@@ -31,7 +31,7 @@ pub const KEYS: &[Key<Config>] = &[
     int("num.replica.fetchers")
         .default("1")
         .at_least(1)
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.replication.threads, number(v)))
         .doc("The number of threads that fetch from other brokers, each with a connection of its own to every leader."),
     int("replica.fetch.backoff.ms")

@@ -2,11 +2,11 @@
 //! for one mechanism of one listener.
 
 use super::value_parsers::by_listeners;
-use crate::definition::key::{Key, Scope, class, double, flag, int, list, long, password, short, text};
+use crate::definition::key::{ConfigKey, UpdateMode, class, double, flag, int, list, long, password, short, text};
 use crate::definition::unsupported_reasons::{
     NO_KERBEROS, NO_POLICIES, NO_REFRESH, NO_SCOPES, NO_TOKEN_LOGINS, OWN_PAUSES,
 };
-use crate::definition::validator::Valid;
+use crate::definition::validator::Validator;
 use crate::definition::value_parsers::{number, put};
 use crate::error::InvalidValue;
 use crate::settings::Config;
@@ -50,47 +50,47 @@ fn token_checker(class: &str) -> Result<(), InvalidValue> {
 }
 
 /// All configuration keys of SASL, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     class("sasl.client.callback.handler.class")
         .only_default(NO_POLICIES)
         .doc("The Java class that gives a SASL client its credentials."),
     list("sasl.enabled.mechanisms")
         .default("GSSAPI")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .own_default(|| "SCRAM-SHA-256,SCRAM-SHA-512".to_owned())
         .obeyed(|_: &mut Config, v| mechanisms(v))
         .doc("The SASL mechanisms that clients may use."),
     password("sasl.jaas.config")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The login configuration for SASL, in the format of JAAS."),
     text("sasl.kerberos.kinit.cmd")
         .default("/usr/bin/kinit")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The path of the program kinit."),
     long("sasl.kerberos.min.time.before.relogin")
         .default("60000")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The shortest time in milliseconds between two Kerberos logins."),
     list("sasl.kerberos.principal.to.local.rules")
         .default("DEFAULT")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("Rules that shorten a Kerberos principal to a user name."),
     text("sasl.kerberos.service.name")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The Kerberos name of the broker's service."),
     double("sasl.kerberos.ticket.renew.jitter")
         .default("0.05")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The random part of the time until a Kerberos ticket is renewed."),
     double("sasl.kerberos.ticket.renew.window.factor")
         .default("0.8")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The part of a Kerberos ticket's lifetime after which it is renewed."),
     class("sasl.login.callback.handler.class")
@@ -105,22 +105,22 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("The longest time until the authentication provider responds."),
     short("sasl.login.refresh.buffer.seconds")
         .default("300")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The time before a credential expires in which it isn't refreshed by choice."),
     short("sasl.login.refresh.min.period.seconds")
         .default("60")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The shortest time between two refreshes of a credential."),
     double("sasl.login.refresh.window.factor")
         .default("0.8")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The part of a credential's lifetime after which it is refreshed."),
     double("sasl.login.refresh.window.jitter")
         .default("0.05")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The random part of the time until a credential is refreshed."),
     long("sasl.login.retry.backoff.max.ms")
@@ -138,13 +138,13 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("The SASL mechanism for connections to controllers."),
     text("sasl.mechanism.inter.broker.protocol")
         .default("GSSAPI")
-        .scope(Scope::PerBroker)
+        .scope(UpdateMode::PerBroker)
         .own_default(|| "SCRAM-SHA-512".to_owned())
         .obeyed(|_: &mut Config, v| mechanism(v))
         .doc("The SASL mechanism for connections between brokers."),
     text("sasl.oauthbearer.assertion.algorithm")
         .default("RS256")
-        .valid(Valid::OneOfAnyCase(&["ES256", "RS256"]))
+        .valid(Validator::OneOfAnyCase(&["ES256", "RS256"]))
         .no_effect(NO_TOKEN_LOGINS)
         .doc("The algorithm that signs OAuth assertions."),
     text("sasl.oauthbearer.assertion.claim.aud").no_effect(NO_TOKEN_LOGINS).doc("The audience in an OAuth assertion."),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::definition::validator::{Kind, Valid};
+use crate::definition::validator::{ConfigType, Validator};
 use crate::keys::{client_metrics, group};
 
 /// The names of the configuration keys with another default than Kafka's: Ottla listens on loopback only, keeps its data below
@@ -39,23 +39,23 @@ fn kafkas(resource: &str) -> BTreeMap<&'static str, (String, String, String)> {
 }
 
 /// Returns the type, default and scope of one of Ottla's keys, in the form of the list that Apache Kafka wrote.
-fn ours(info: &KeyInfo) -> (String, String, String) {
+fn ours(info: &ConfigKeyInfo) -> (String, String, String) {
     let default = match info.default {
         None => NO_DEFAULT,
         Some("") => "''",
         Some(default) => default,
     };
     let scope = match info.scope {
-        Scope::ReadOnly => "read-only",
-        Scope::PerBroker => "per-broker",
-        Scope::ClusterWide => "cluster-wide",
-        Scope::RunTime => "dynamic",
+        UpdateMode::ReadOnly => "read-only",
+        UpdateMode::PerBroker => "per-broker",
+        UpdateMode::ClusterWide => "cluster-wide",
+        UpdateMode::RunTime => "dynamic",
     };
     let scope = format!("{}{scope}", if info.internal { "internal " } else { "" });
     (info.kind.name().to_owned(), default.to_owned(), scope)
 }
 
-fn compare(resource: &str, info: impl Iterator<Item = KeyInfo>) {
+fn compare(resource: &str, info: impl Iterator<Item = ConfigKeyInfo>) {
     let ours: BTreeMap<_, _> = info.map(|info| (info.name, ours(&info))).collect();
     let kafkas = kafkas(resource);
     for (name, kafka) in &kafkas {
@@ -66,9 +66,9 @@ fn compare(resource: &str, info: impl Iterator<Item = KeyInfo>) {
 
 #[test]
 fn all_keys_have_kafkas_names_types_defaults_and_scopes() {
-    let is_kafkas = |info: &KeyInfo| info.scope != Scope::RunTime && !info.name.starts_with(OWN);
+    let is_kafkas = |info: &ConfigKeyInfo| info.scope != UpdateMode::RunTime && !info.name.starts_with(OWN);
     compare("broker", all().map(|key| key.info()).filter(is_kafkas));
-    compare("topic", topic::KEYS.iter().map(|key| KeyInfo { scope: Scope::RunTime, ..key.info }));
+    compare("topic", topic::KEYS.iter().map(|key| ConfigKeyInfo { scope: UpdateMode::RunTime, ..key.info }));
     compare("group", group::KEYS.iter().map(|key| key.info));
     compare("metrics", client_metrics::KEYS.iter().map(|key| key.info));
 }
@@ -88,14 +88,16 @@ fn every_key_refuses_values_of_another_type_or_out_of_bounds() {
         let info = key.info();
         let refuses = |value: &str| assert!(info.check(value).is_err(), "{} takes {value:?}", info.name);
         match info.kind {
-            Kind::Int | Kind::Short | Kind::Long | Kind::Double | Kind::Boolean => ["many", ""].map(refuses),
+            ConfigType::Int | ConfigType::Short | ConfigType::Long | ConfigType::Double | ConfigType::Boolean => {
+                ["many", ""].map(refuses)
+            }
             _ => continue,
         };
-        if let Valid::AtLeast(least) | Valid::Between(least, _) = info.valid {
+        if let Validator::AtLeast(least) | Validator::Between(least, _) = info.valid {
             refuses(&(least - 1).to_string());
             assert!(info.check(&least.to_string()).is_ok(), "{}", info.name);
         }
-        if let Valid::Between(_, most) = info.valid {
+        if let Validator::Between(_, most) = info.valid {
             refuses(&(most + 1).to_string());
             assert!(info.check(&most.to_string()).is_ok(), "{}", info.name);
         }

@@ -1,12 +1,12 @@
 //! Lists the configuration keys for the creation and deletion of topics.
 
-use crate::definition::key::{Key, class, flag, int, long};
+use crate::definition::key::{ConfigKey, class, flag, int, long};
 use crate::definition::unsupported_reasons::{NO_POLICIES, REPORTED_BY_HEARTBEATS};
 use crate::definition::value_parsers::{boolean, bounded, number, put};
 use crate::settings::Config;
 
 /// All configuration keys for the creation and deletion of topics, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     flag("auto.create.topics.enable")
         .default("true")
         .obeyed(|c: &mut Config, v| put(&mut c.auto_create_topics, boolean(v)))

@@ -1,12 +1,12 @@
 //! Lists the configuration keys of transactions.
 
-use crate::definition::key::{Key, Scope, flag, int, short};
+use crate::definition::key::{ConfigKey, UpdateMode, flag, int, short};
 use crate::definition::unsupported_reasons::{ALWAYS_VERIFIED, LOAD_BUFFER, NO_TWO_PHASE_COMMIT, TIMERS};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::settings::Config;
 
 /// All configuration keys of transactions, with Kafka's defaults.
-pub const KEYS: &[Key<Config>] = &[
+pub const KEYS: &[ConfigKey<Config>] = &[
     int("transaction.abort.timed.out.transaction.cleanup.interval.ms")
         .default("10000")
         .at_least(1)
@@ -24,7 +24,7 @@ pub const KEYS: &[Key<Config>] = &[
         .doc("The longest transaction timeout that a producer may have."),
     flag("transaction.partition.verification.enable")
         .default("true")
-        .scope(Scope::ClusterWide)
+        .scope(UpdateMode::ClusterWide)
         .no_effect(ALWAYS_VERIFIED)
         .doc(
             "Lets a partition check with the coordinator that a transaction is open before it takes its \

@@ -3,21 +3,21 @@
 use metadata::records::{ConfigRecord, ConfigResource};
 
 use super::*;
-use crate::load::Loaded;
+use crate::load::LoadedConfig;
 use crate::settings::connection_limits::ConnectionLimits;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 
 const LISTENERS: &str = "listeners=IN://:9092,MY.OUT://:9093,CONTROLLER://:9094\ncontroller.listener.names=CONTROLLER\n\
                          listener.security.protocol.map=IN:PLAINTEXT,MY.OUT:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
 
-fn load(text: &str) -> Loaded {
+fn load(text: &str) -> LoadedConfig {
     let file = Some(("server.properties".to_owned(), format!("{LISTENERS}{text}")));
-    Config::load(&Sources { file, ..Sources::default() }).unwrap()
+    Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap()
 }
 
 #[test]
 fn limits_of_a_single_listener_apply_to_no_other() {
-    let Loaded { config, warnings } = load(
+    let LoadedConfig { config, warnings } = load(
         "listener.name.my.out.max.connections=7\nlistener.name.my.out.max.connection.creation.rate=3\n\
          max.connections=100\nlistener.name.in.max.connections=5\n",
     );
@@ -64,7 +64,7 @@ fn only_listeners_without_clients_are_for_nodes() {
 #[test]
 fn no_key_of_a_single_listener_changes_a_setting_of_all() {
     let map = "listener.security.protocol.map=IN:SASL_PLAINTEXT,MY.OUT:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
-    let Loaded { config, warnings } = load(&format!("{map}listener.name.in.sasl.server.max.receive.size=1000\n"));
+    let LoadedConfig { config, warnings } = load(&format!("{map}listener.name.in.sasl.server.max.receive.size=1000\n"));
     assert_eq!(config.login_bytes_max, Config::default().login_bytes_max);
     assert!(warnings[0].contains("listener.name.in.sasl.server.max.receive.size has no effect"), "{warnings:?}");
 }

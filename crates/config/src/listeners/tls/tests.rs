@@ -2,11 +2,11 @@
 //! encrypted.
 
 use super::*;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 
 fn load(file: &str, encrypt: bool) -> Result<Config, String> {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    let loaded = Config::load(&Sources { file, encrypt, ..Sources::default() });
+    let loaded = Config::load(&StartupSources { file, encrypt, ..StartupSources::default() });
     loaded.map(|loaded| loaded.config).map_err(|error| error.to_string())
 }
 

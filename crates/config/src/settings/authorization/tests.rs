@@ -1,13 +1,13 @@
 //! Tests that the authorizer is switched on by Kafka's keys, and that none of them is lost.
 
 use super::*;
-use crate::load::Loaded;
+use crate::load::LoadedConfig;
 use crate::settings::Config;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 
-fn load(lines: &str) -> Result<Loaded, ConfigError> {
+fn load(lines: &str) -> Result<LoadedConfig, ConfigError> {
     let file = Some(("server.properties".to_owned(), lines.to_owned()));
-    Config::load(&Sources { file, ..Sources::default() })
+    Config::load(&StartupSources { file, ..StartupSources::default() })
 }
 
 #[test]

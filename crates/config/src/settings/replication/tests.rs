@@ -2,18 +2,18 @@
 
 use super::*;
 use crate::settings::Config;
-use crate::sources::Sources;
+use crate::sources::StartupSources;
 
 /// Returns the settings of replication in the configuration file `text`, and the number of warnings.
-fn load(text: &str) -> (Replication, usize) {
+fn load(text: &str) -> (ReplicationConfig, usize) {
     let file = Some(("server.properties".to_owned(), text.to_owned()));
-    let loaded = Config::load(&Sources { file, ..Sources::default() }).unwrap();
+    let loaded = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap();
     (loaded.config.replication, loaded.warnings.len())
 }
 
 #[test]
 fn without_settings_followers_fetch_as_those_of_kafka() {
-    assert_eq!(load(""), (Replication::default(), 0));
+    assert_eq!(load(""), (ReplicationConfig::default(), 0));
 }
 
 #[test]
@@ -55,5 +55,5 @@ fn consumers_read_from_their_rack_only_with_kafkas_selector() {
     );
     assert!(!load("replica.selector.class=").0.reads_from_closest);
     let file = Some(("server.properties".to_owned(), "replica.selector.class=com.example.Nearest".to_owned()));
-    assert!(Config::load(&Sources { file, ..Sources::default() }).is_err());
+    assert!(Config::load(&StartupSources { file, ..StartupSources::default() }).is_err());
 }

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigError;
-use crate::settings::initial_credentials::FirstUser;
+use crate::settings::initial_credentials::InitialScramUser;
 use crate::settings::listener::{ListenerKeys, entries};
-use crate::sources::Sources;
-use crate::sources::config_providers::Providers;
+use crate::sources::StartupSources;
+use crate::sources::config_providers::ConfigProviders;
 
 /// The beginning of the variables that set configuration keys.
 pub const PREFIX: &str = "KAFKA_CFG_";
@@ -37,22 +37,22 @@ const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginMod
 
 /// The settings that the image adds. Without `Debug`, because they have passwords.
 #[derive(Default)]
-pub struct Derived {
+pub struct BitnamiSettings {
     /// The values of keys, which apply unless the operator has set others.
     pub values: BTreeMap<String, String>,
     /// The keys whose values say who gets in and are from variables, not from defaults. They override a file.
     pub explicit: BTreeSet<String>,
     /// The users of SCRAM for a new cluster.
-    pub first_users: Vec<FirstUser>,
+    pub first_users: Vec<InitialScramUser>,
     /// The warnings for the operator.
     pub warnings: Vec<String>,
 }
 
 /// The name and the password of a user.
-type Login = (String, String);
+type Credentials = (String, String);
 
 /// Returns whether the variables are written for Bitnami's image.
-pub fn is_used(sources: &Sources) -> bool {
+pub fn is_used(sources: &StartupSources) -> bool {
     let asks_for_certificates = |name: &str| name.starts_with("KAFKA_TLS_") && name.ends_with("_CLIENT_AUTH");
     sources.environment.iter().any(|(name, _)| name.starts_with(PREFIX) || asks_for_certificates(name))
 }
@@ -63,7 +63,7 @@ pub fn is_variable(name: &str) -> bool {
 }
 
 /// Returns the path of a mounted JAAS file; `None` without one.
-pub fn login_file(sources: &Sources) -> Option<String> {
+pub fn login_file(sources: &StartupSources) -> Option<String> {
     (sources.is_container || is_used(sources)).then(|| mounted(sources, "kafka_jaas.conf")).flatten()
 }
 
@@ -72,12 +72,12 @@ pub fn login_file(sources: &Sources) -> Option<String> {
 /// # Errors
 /// A file or a placeholder can't be read, or users and passwords don't pair up.
 pub fn derive(
-    sources: &Sources,
-    providers: &Providers<'_>,
+    sources: &StartupSources,
+    providers: &ConfigProviders<'_>,
     values: &BTreeMap<String, String>,
     has_login_file: bool,
-) -> Result<Derived, ConfigError> {
-    let mut script = Script { sources, providers, values, has_login_file, derived: Derived::default() };
+) -> Result<BitnamiSettings, ConfigError> {
+    let mut script = BitnamiScript { sources, providers, values, has_login_file, derived: BitnamiSettings::default() };
     let protocols = ListenerKeys::of(values).protocols();
     let encrypted = protocols.iter().filter(|(_, protocol)| protocol.is_encrypted());
     let encrypted: Vec<&str> = encrypted.map(|(name, _)| name.as_str()).collect();
@@ -96,22 +96,22 @@ pub fn derive(
 }
 
 /// Returns the path of the file `name` in the image's directories for settings; `None` if neither has it.
-fn mounted(sources: &Sources, name: &str) -> Option<String> {
+fn mounted(sources: &StartupSources, name: &str) -> Option<String> {
     let dirs =
         [sources.variable("KAFKA_MOUNTED_CONF_DIR").unwrap_or("/bitnami/kafka/config"), "/opt/bitnami/kafka/config"];
     dirs.into_iter().map(|dir| format!("{dir}/{name}")).find(|path| sources.files.exists(path))
 }
 
 /// The inputs of the image's start script, with its results so far.
-struct Script<'s> {
-    sources: &'s Sources,
-    providers: &'s Providers<'s>,
+struct BitnamiScript<'s> {
+    sources: &'s StartupSources,
+    providers: &'s ConfigProviders<'s>,
     values: &'s BTreeMap<String, String>,
     has_login_file: bool,
-    derived: Derived,
+    derived: BitnamiSettings,
 }
 
-impl<'s> Script<'s> {
+impl<'s> BitnamiScript<'s> {
     fn add_stores(&mut self) -> Result<(), ConfigError> {
         let sources = self.sources;
         let is_pem = self.variable("KAFKA_TLS_TYPE")?.is_some_and(|kind| kind.eq_ignore_ascii_case("PEM"));
@@ -187,7 +187,7 @@ impl<'s> Script<'s> {
             if mechanism.starts_with("SCRAM-")
                 && !users.iter().any(|user| user.mechanism == mechanism && user.name == *name)
             {
-                users.push(FirstUser {
+                users.push(InitialScramUser {
                     mechanism: mechanism.to_owned(),
                     name: name.clone(),
                     password: password.clone(),
@@ -198,7 +198,7 @@ impl<'s> Script<'s> {
     }
 
     /// Adds a JAAS line for each of the `mechanisms` of `listener`. `node` is the login of nodes there.
-    fn add_lines(&mut self, listener: &str, mechanisms: &str, node: Option<&Login>, clients: &[Login]) {
+    fn add_lines(&mut self, listener: &str, mechanisms: &str, node: Option<&Credentials>, clients: &[Credentials]) {
         let has_no_users = node.is_none() && clients.is_empty();
         if login_file(self.sources).is_some() || (self.has_login_file && has_no_users) {
             return;
@@ -226,7 +226,7 @@ impl<'s> Script<'s> {
         }
     }
 
-    fn clients(&self) -> Result<Vec<Login>, ConfigError> {
+    fn clients(&self) -> Result<Vec<Credentials>, ConfigError> {
         const PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
         let Some(passwords) = self.variable("KAFKA_BROKER_PASSWORD")?.or(self.variable(PASSWORDS)?) else {
             return Ok(Vec::new());
@@ -242,7 +242,7 @@ impl<'s> Script<'s> {
     }
 
     /// Returns the login in the variables `PREFIX_USER` and `PREFIX_PASSWORD`; `None` without a password.
-    fn login(&self, prefix: &str, default_name: &str) -> Result<Option<Login>, ConfigError> {
+    fn login(&self, prefix: &str, default_name: &str) -> Result<Option<Credentials>, ConfigError> {
         let name = self.variable(&format!("{prefix}_USER"))?.unwrap_or_else(|| default_name.to_owned());
         Ok(self.variable(&format!("{prefix}_PASSWORD"))?.map(|password| (name, password)))
     }

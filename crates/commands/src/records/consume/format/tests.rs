@@ -16,15 +16,21 @@ fn record(key: Option<&'static [u8]>, value: Option<&'static [u8]>) -> ConsumerR
     }
 }
 
-fn line(format: Format, record: &ConsumerRecord) -> String {
+fn line(format: RecordFormat, record: &ConsumerRecord) -> String {
     line_of(&formatter(format), record)
 }
 
-fn formatter(format: Format) -> Formatter {
-    Formatter { format, with_topic: false, key_separator: b":".to_vec(), null: b"NULL".to_vec(), is_terminal: false }
+fn formatter(format: RecordFormat) -> RecordFormatter {
+    RecordFormatter {
+        format,
+        with_topic: false,
+        key_separator: b":".to_vec(),
+        null: b"NULL".to_vec(),
+        is_terminal: false,
+    }
 }
 
-fn line_of(formatter: &Formatter, record: &ConsumerRecord) -> String {
+fn line_of(formatter: &RecordFormatter, record: &ConsumerRecord) -> String {
     let mut out = Vec::new();
     formatter.write(&mut out, record).unwrap();
     String::from_utf8(out).unwrap()
@@ -33,14 +39,14 @@ fn line_of(formatter: &Formatter, record: &ConsumerRecord) -> String {
 #[test]
 fn lines_have_the_fields_of_their_format() {
     let with_key = record(Some(b"k"), Some(b"v"));
-    assert_eq!(line(Format::Value, &with_key), "v\n");
-    assert_eq!(line(Format::KeyValue, &with_key), "k:v\n");
-    assert_eq!(line(Format::KeyValue, &record(None, None)), "NULL:NULL\n");
-    assert_eq!(line(Format::Full, &with_key), "3\t7\t1970-01-01T00:00:00.000Z\tk\tv\th=1,h=NULL\n");
-    let of_several = |format| Formatter { with_topic: true, ..formatter(format) };
-    assert_eq!(line_of(&of_several(Format::Value), &with_key), "v\n");
+    assert_eq!(line(RecordFormat::Value, &with_key), "v\n");
+    assert_eq!(line(RecordFormat::KeyValue, &with_key), "k:v\n");
+    assert_eq!(line(RecordFormat::KeyValue, &record(None, None)), "NULL:NULL\n");
+    assert_eq!(line(RecordFormat::Full, &with_key), "3\t7\t1970-01-01T00:00:00.000Z\tk\tv\th=1,h=NULL\n");
+    let of_several = |format| RecordFormatter { with_topic: true, ..formatter(format) };
+    assert_eq!(line_of(&of_several(RecordFormat::Value), &with_key), "v\n");
     assert!(
-        line_of(&of_several(Format::Full), &with_key).starts_with("t\t3\t7\t"),
+        line_of(&of_several(RecordFormat::Full), &with_key).starts_with("t\t3\t7\t"),
         "with several topics, lines begin with the topic"
     );
 }
@@ -48,7 +54,7 @@ fn lines_have_the_fields_of_their_format() {
 #[test]
 fn json_is_valid_for_all_bytes() {
     let read =
-        |record: &ConsumerRecord| serde_json::from_str::<serde_json::Value>(&line(Format::Json, record)).unwrap();
+        |record: &ConsumerRecord| serde_json::from_str::<serde_json::Value>(&line(RecordFormat::Json, record)).unwrap();
     let headers = serde_json::json!([{"key": "h", "value": "1"}, {"key": "h", "value": null}]);
     let expected = serde_json::json!({
         "topic": "t", "partition": 3, "offset": 7, "timestamp": 0, "key": null, "value": "a\"\n", "headers": headers,
@@ -63,9 +69,9 @@ fn json_is_valid_for_all_bytes() {
 fn control_characters_reach_only_pipes_and_files() {
     let headers = vec![(b"\x07"[..].into(), Some(b"\xff"[..].into()))];
     let hostile = ConsumerRecord { headers, ..record(Some(b"k\t"), Some(b"\x1b[2J\n")) };
-    let full = line(Format::Full, &hostile);
+    let full = line(RecordFormat::Full, &hostile);
     assert!(full.ends_with("Z\tk\\t\t\\u{1b}[2J\\n\t\\u{7}=\\xff\n"), "{full:?}");
-    assert_eq!(line(Format::KeyValue, &hostile), "k\t:\x1b[2J\n\n");
-    let at_terminal = Formatter { is_terminal: true, ..formatter(Format::KeyValue) };
+    assert_eq!(line(RecordFormat::KeyValue, &hostile), "k\t:\x1b[2J\n\n");
+    let at_terminal = RecordFormatter { is_terminal: true, ..formatter(RecordFormat::KeyValue) };
     assert_eq!(line_of(&at_terminal, &hostile), "k\t:\\u{1b}[2J\n\n");
 }

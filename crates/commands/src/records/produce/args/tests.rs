@@ -5,13 +5,13 @@ use clap::Parser;
 use super::*;
 
 #[derive(Parser)]
-struct Line {
+struct SentLine {
     #[command(flatten)]
-    args: Args,
+    args: ProduceArgs,
 }
 
-fn args(arguments: &[&str]) -> Args {
-    Line::try_parse_from([&["produce", "topic"], arguments].concat()).unwrap().args
+fn args(arguments: &[&str]) -> ProduceArgs {
+    SentLine::try_parse_from([&["produce", "topic"], arguments].concat()).unwrap().args
 }
 
 #[test]
