@@ -44,6 +44,7 @@ pub use scram_users::{ScramCredentialInfo, ScramUser};
 pub use topic_configs::{ConfigSource, TopicConfig};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
 
+use crate::boxed_future::BoxedFuture;
 use crate::topic_partition::{no_leader, no_such_partition};
 use crate::{CallError, Client, Cluster, Isolation, Outcomes, Refusal, RequestError, Topic, TopicPartition};
 
@@ -203,7 +204,7 @@ impl Admin {
     pub async fn list_topics(&self) -> Result<Vec<Topic>, RequestError> {
         let answered = self.client.metadata(None, false).await?;
         let mut topics: Vec<Topic> = answered.topics.into_iter().filter_map(|(_, topic)| topic.ok()).collect();
-        topics.sort_by(|a, b| a.name.cmp(&b.name));
+        topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         Ok(topics)
     }
 
@@ -245,36 +246,46 @@ impl Admin {
         wanted: &[(TopicPartition, OffsetSpec)],
         isolation: Isolation,
     ) -> Result<Outcomes<TopicPartition, OffsetFound>, RequestError> {
-        let deadline = Instant::now() + self.client.config().request_timeout;
-        let mut found: Vec<Option<Result<OffsetFound, Refusal>>> = wanted.iter().map(|_| None).collect();
-        loop {
-            let missing: Vec<usize> = (0..wanted.len()).filter(|&index| found[index].is_none()).collect();
-            for ((leader, _), indices) in self.by_leader(wanted, &missing).await? {
-                let asked: Vec<_> = indices.iter().map(|&index| &wanted[index]).collect();
-                match self.ask_leader(leader, &asked, isolation).await {
-                    Ok(mut outcomes) => {
-                        indices.iter().for_each(|&index| found[index] = outcomes.remove(&wanted[index].0));
+        self.look_up_offsets(wanted, isolation).await
+    }
+
+    fn look_up_offsets<'a>(
+        &'a self,
+        wanted: &'a [(TopicPartition, OffsetSpec)],
+        isolation: Isolation,
+    ) -> BoxedFuture<'a, Result<Outcomes<TopicPartition, OffsetFound>, RequestError>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + self.client.config().request_timeout;
+            let mut found: Vec<Option<Result<OffsetFound, Refusal>>> = wanted.iter().map(|_| None).collect();
+            loop {
+                let missing: Vec<usize> = (0..wanted.len()).filter(|&index| found[index].is_none()).collect();
+                for ((leader, _), indices) in self.by_leader(wanted, &missing).await? {
+                    let asked: Vec<_> = indices.iter().map(|&index| &wanted[index]).collect();
+                    match self.ask_leader(leader, &asked, isolation).await {
+                        Ok(mut outcomes) => {
+                            indices.iter().for_each(|&index| found[index] = outcomes.remove(&wanted[index].0));
+                        }
+                        Err(error) if error.is_retriable() && Instant::now() < deadline => {}
+                        Err(error) => return Err(error.into()),
                     }
-                    Err(error) if error.is_retriable() && Instant::now() < deadline => {}
-                    Err(error) => return Err(error.into()),
                 }
-            }
-            let in_time = Instant::now() < deadline;
-            let passes = |outcome: &Result<OffsetFound, Refusal>| {
-                in_time && outcome.as_ref().is_err_and(|refusal| refusal.code.is_retriable())
-            };
-            // Temporary errors are removed, so that the next round repeats their lookups.
-            found.iter_mut().for_each(|outcome| *outcome = outcome.take().filter(|outcome| !passes(outcome)));
-            if found.iter().all(Option::is_some) || !in_time {
-                let outcome = |((partition, _), found): (&(TopicPartition, _), Option<_>)| {
-                    (partition.clone(), found.unwrap_or_else(|| Err(no_leader(partition))))
+                let in_time = Instant::now() < deadline;
+                let passes = |outcome: &Result<OffsetFound, Refusal>| {
+                    in_time && outcome.as_ref().is_err_and(|refusal| refusal.code.is_retriable())
                 };
-                return Ok(wanted.iter().zip(found).map(outcome).collect());
+                // Temporary errors are removed, so that the next round repeats their lookups.
+                found.iter_mut().for_each(|outcome| *outcome = outcome.take().filter(|outcome| !passes(outcome)));
+                if found.iter().all(Option::is_some) || !in_time {
+                    let outcome = |((partition, _), found): (&(TopicPartition, _), Option<_>)| {
+                        (partition.clone(), found.unwrap_or_else(|| Err(no_leader(partition))))
+                    };
+                    return Ok(wanted.iter().zip(found).map(outcome).collect());
+                }
+                // The cached leaders may be the cause, so the next round requests them again.
+                wanted.iter().for_each(|(partition, _)| self.client.forget_topic(&partition.topic));
+                self.client.back_off().await;
             }
-            // The cached leaders may be the cause, so the next round requests them again.
-            wanted.iter().for_each(|(partition, _)| self.client.forget_topic(&partition.topic));
-            self.client.back_off().await;
-        }
+        })
     }
 
     /// Divides the lookups that have no result yet, the entries of `wanted` at the indices `missing`, into requests to the

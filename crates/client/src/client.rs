@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use wire::{ErrorCode, Message, Request, Text};
 
+use crate::boxed_future::BoxedFuture;
 use crate::metadata::{self, ClusterMetadata};
 use crate::mutex::lock;
 use crate::{Address, AddressError, CallError, ClientConfig, ConnectError, Refusal, RequestError, Sasl, Tls, Topic};
@@ -257,21 +258,24 @@ impl Client {
     }
 
     /// Requests the metadata of the cluster and of `topics`, or of all topics with `None`, and caches it.
-    pub(crate) async fn metadata(
-        &self,
-        topics: Option<&[&str]>,
+    pub(crate) fn metadata<'a>(
+        &'a self,
+        topics: Option<&'a [&'a str]>,
         create: bool,
-    ) -> Result<ClusterMetadata, RequestError> {
-        let by_name = |&name| MetadataRequestTopic { name: Some(Text::from(name)), ..MetadataRequestTopic::default() };
-        let request = MetadataRequest {
-            topics: topics.map(|topics| topics.iter().map(by_name).collect()),
-            allow_auto_topic_creation: create,
-            ..MetadataRequest::default()
-        };
-        let frame = self.call_any(&request).await?;
-        let answered = metadata::read(&frame.read::<MetadataResponse<'_>>()?)?;
-        self.remember(&answered);
-        Ok(answered)
+    ) -> BoxedFuture<'a, Result<ClusterMetadata, RequestError>> {
+        Box::pin(async move {
+            let by_name =
+                |&name| MetadataRequestTopic { name: Some(Text::from(name)), ..MetadataRequestTopic::default() };
+            let request = MetadataRequest {
+                topics: topics.map(|topics| topics.iter().map(by_name).collect()),
+                allow_auto_topic_creation: create,
+                ..MetadataRequest::default()
+            };
+            let frame = self.call_any(&request).await?;
+            let answered = metadata::read(&frame.read::<MetadataResponse<'_>>()?)?;
+            self.remember(&answered);
+            Ok(answered)
+        })
     }
 
     fn remember(&self, answered: &ClusterMetadata) {
@@ -334,8 +338,11 @@ impl Client {
     }
 
     /// Opens a new connection to the broker at `address`, which only the caller uses.
-    pub(crate) async fn open_connection(&self, address: &Address) -> Result<Connection, ConnectError> {
-        Connection::open(address, &self.shared.connecting).await
+    pub(crate) fn open_connection<'a>(
+        &'a self,
+        address: &'a Address,
+    ) -> BoxedFuture<'a, Result<Connection, ConnectError>> {
+        Box::pin(Connection::open(address, &self.shared.connecting))
     }
 
     /// Returns the names of topics by their ids. Ids that the broker does not know are left out.

@@ -38,6 +38,7 @@
 struct Manual;
 
 mod admin;
+mod boxed_future;
 mod client;
 mod config;
 mod consumer;

@@ -22,10 +22,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ::record::Timestamp;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
 use crate::Client;
+use crate::boxed_future::BoxedFuture;
 use accumulator::{NewRecord, RecordAccumulator};
 use shared_state::SharedProducerState;
 
@@ -124,7 +125,16 @@ impl Producer {
     /// The topic does not exist, the record is too large, or the producer is closed; or during [`ProducerConfig::max_block`]
     /// the buffer stayed full or the topic did not get the partition that the record names. The record was not taken.
     pub async fn send(&self, record: ProducerRecord<'_>) -> Result<Delivery, SendError> {
-        let SharedProducerState { client, config, room, work, .. } = &*self.shared;
+        match self.try_send(&record)? {
+            Some(delivery) => Ok(delivery),
+            None => self.wait_and_send(&record).await,
+        }
+    }
+
+    /// Takes a record if that needs no wait; returns `None` otherwise. It is neither `async` nor generic, so that the work for
+    /// each record is compiled with this crate's optimization, whatever the caller's is.
+    fn try_send(&self, record: &ProducerRecord<'_>) -> Result<Option<Delivery>, SendError> {
+        let SharedProducerState { config, room, .. } = &*self.shared;
         let len = record.len();
         if len > config.buffer_bytes {
             return Err(SendError::TooLarge { len, buffer_bytes: config.buffer_bytes });
@@ -132,35 +142,59 @@ impl Producer {
         if len > config.max_request_bytes {
             return Err(SendError::TooLargeForRequest { len, max_request_bytes: config.max_request_bytes });
         }
-        let blocked = |reason| move |_| SendError::Blocked { reason, after: config.max_block };
-        let deadline = Instant::now() + config.max_block;
-        // A statement of its own, so that the lock isn't held during the wait below.
         let known = self.shared.queues().partition_count(record.topic);
-        let count = match known {
-            Some(count) => count,
-            None => {
-                let asked = timeout_at(deadline, client.topic(record.topic, true)).await;
-                let topic = asked.map_err(blocked("the metadata of the topic is missing"))??;
-                self.shared.queues().update_topic(&topic);
-                topic.partitions.len()
-            }
-        };
-        if record.partition.is_some_and(|named| usize::try_from(named.0).is_ok_and(|named| named >= count)) {
-            // If the partition is still missing after `max_block`, the queues reject the record.
-            let _ = timeout_at(deadline, self.find_partition(&record)).await;
+        if known.is_none_or(|count| names_missing_partition(record, count)) {
+            return Ok(None);
         }
-        let permits = u32::try_from(len).expect("the buffer has at most u32::MAX bytes");
-        let permit = match room.try_acquire_many(permits) {
-            Ok(permit) => permit,
-            Err(_) => {
-                let _short = BufferWaiter::begin(&self.shared);
-                let waited = timeout_at(deadline, room.acquire_many(permits)).await;
-                waited.map_err(blocked("the buffer is full"))?.map_err(|_| SendError::Closed)?
+        let Ok(permit) = room.try_acquire_many(permits(len)) else { return Ok(None) };
+        self.append(record, len, permit).map(Some)
+    }
+
+    /// Waits for the metadata of the record's topic and for room in the buffer, and takes the record.
+    fn wait_and_send<'a>(&'a self, record: &'a ProducerRecord<'a>) -> BoxedFuture<'a, Result<Delivery, SendError>> {
+        Box::pin(async move {
+            let SharedProducerState { client, config, room, .. } = &*self.shared;
+            let blocked = |reason| move |_| SendError::Blocked { reason, after: config.max_block };
+            let deadline = Instant::now() + config.max_block;
+            // A statement of its own, so that the lock isn't held during the wait below.
+            let known = self.shared.queues().partition_count(record.topic);
+            let count = match known {
+                Some(count) => count,
+                None => {
+                    let asked = timeout_at(deadline, client.topic(record.topic, true)).await;
+                    let topic = asked.map_err(blocked("the metadata of the topic is missing"))??;
+                    self.shared.queues().update_topic(&topic);
+                    topic.partitions.len()
+                }
+            };
+            if names_missing_partition(record, count) {
+                // If the partition is still missing after `max_block`, the queues reject the record.
+                let _ = timeout_at(deadline, self.find_partition(record)).await;
             }
-        };
+            let len = record.len();
+            let permit = match room.try_acquire_many(permits(len)) {
+                Ok(permit) => permit,
+                Err(_) => {
+                    let _short = BufferWaiter::begin(&self.shared);
+                    let waited = timeout_at(deadline, room.acquire_many(permits(len))).await;
+                    waited.map_err(blocked("the buffer is full"))?.map_err(|_| SendError::Closed)?
+                }
+            };
+            self.append(record, len, permit)
+        })
+    }
+
+    /// Adds a record of `len` bytes to a batch. `permit` is its room in the buffer.
+    fn append(
+        &self,
+        record: &ProducerRecord<'_>,
+        len: usize,
+        permit: SemaphorePermit<'_>,
+    ) -> Result<Delivery, SendError> {
+        let SharedProducerState { client, work, .. } = &*self.shared;
         let timestamp = record.timestamp.unwrap_or_else(|| Timestamp(client.clock().now_ms()));
         let random = || client.rng().next_u64();
-        let placed = NewRecord { record: &record, timestamp, len, now: Instant::now() };
+        let placed = NewRecord { record, timestamp, len, now: Instant::now() };
         let pushed = self.shared.queues().push(&placed, random)?;
         // From here on the batch accounts for the room in the buffer.
         permit.forget();
@@ -233,4 +267,14 @@ impl Producer {
         self.shared.room.add_permits(reserved);
         self.shared.work.notify_one();
     }
+}
+
+/// Returns whether `record` names a partition that a topic with `count` partitions lacks.
+fn names_missing_partition(record: &ProducerRecord<'_>, count: usize) -> bool {
+    record.partition.is_some_and(|named| usize::try_from(named.0).is_ok_and(|named| named >= count))
+}
+
+/// Returns the number of the buffer's permits that a record of `len` bytes takes.
+fn permits(len: usize) -> u32 {
+    u32::try_from(len).expect("the buffer has at most u32::MAX bytes")
 }

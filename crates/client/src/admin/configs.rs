@@ -162,7 +162,7 @@ impl Admin {
             Refusal::check_with(result.error_code, words(result.error_message), || resource.to_string())?;
             configs.extend(result.configs.iter().map(|config| Config::from_wire(&config)));
         }
-        configs.sort_by(|a, b| a.key.cmp(&b.key));
+        configs.sort_unstable_by(|a, b| a.key.cmp(&b.key));
         Ok(configs)
     }
 

@@ -82,7 +82,7 @@ impl Admin {
                 group_type: group.group_type.to_owned(),
             }));
         }
-        groups.sort();
+        groups.sort_unstable();
         groups.dedup();
         Ok(groups)
     }

@@ -90,7 +90,7 @@ impl Admin {
 
     async fn describe_older_node(&self) -> Result<NodeDescription, RequestError> {
         let mut cluster = self.describe_cluster().await?;
-        cluster.brokers.sort_by_key(|broker| broker.id);
+        cluster.brokers.sort_unstable_by_key(|broker| broker.id);
         let brokers = cluster.brokers.into_iter().map(|broker| RegisteredBroker { broker, is_fenced: false });
         Ok(NodeDescription { cluster_id: cluster.id, brokers: brokers.collect(), status: None })
     }

@@ -46,7 +46,7 @@ impl Admin {
             Quotas { owner: QuotaOwner { properties }, limits }
         });
         let mut quotas: Vec<Quotas> = entries.collect();
-        quotas.sort_by(|a, b| a.owner.cmp(&b.owner));
+        quotas.sort_unstable_by(|a, b| a.owner.cmp(&b.owner));
         Ok(quotas)
     }
 

@@ -52,7 +52,7 @@ impl Admin {
             });
             users.push(ScramUser { name: user.user.to_owned(), credentials: credentials.collect() });
         }
-        users.sort_by(|a, b| a.name.cmp(&b.name));
+        users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         Ok(users)
     }
 

@@ -103,6 +103,6 @@ fn by_key<'a>(configs: impl Iterator<Item = DescribeConfigsResourceResult<'a>>) 
         source: ConfigSource::from_code(config.config_source),
     };
     let mut configs: Vec<TopicConfig> = configs.map(config).collect();
-    configs.sort_by(|a, b| a.key.cmp(&b.key));
+    configs.sort_unstable_by(|a, b| a.key.cmp(&b.key));
     configs
 }

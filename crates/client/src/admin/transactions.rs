@@ -152,7 +152,7 @@ impl Admin {
                 }));
             }
         }
-        open.sort_by(|a, b| (&a.partition, a.start_offset).cmp(&(&b.partition, b.start_offset)));
+        open.sort_unstable_by(|a, b| (&a.partition, a.start_offset).cmp(&(&b.partition, b.start_offset)));
         Ok(open)
     }
 

@@ -12,6 +12,7 @@ use wire::messages::offset_fetch::{
 };
 
 use super::requests::CoordinatorClient;
+use crate::boxed_future::BoxedFuture;
 use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// The last version of OffsetCommit and OffsetFetch that names topics. Later versions use topic ids.
@@ -55,13 +56,15 @@ type PartitionsByTopic<'a> = BTreeMap<&'a str, Vec<i32>>;
 
 /// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without a committed
 /// offset are left out.
-pub(crate) async fn fetch(
-    coordinator: &CoordinatorClient,
-    partitions: Option<&[TopicPartition]>,
-) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
-    let by_topic = partitions.map(super::member_metadata::by_topic);
-    let request = fetch_request(coordinator.name(), by_topic.as_ref());
-    coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
+pub(crate) fn fetch<'a>(
+    coordinator: &'a CoordinatorClient,
+    partitions: Option<&'a [TopicPartition]>,
+) -> BoxedFuture<'a, Result<Outcomes<TopicPartition, CommittedOffset>, RequestError>> {
+    Box::pin(async move {
+        let by_topic = partitions.map(super::member_metadata::by_topic);
+        let request = fetch_request(coordinator.name(), by_topic.as_ref());
+        coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
+    })
 }
 
 fn fetch_request<'a>(group: &'a str, topics: Option<&'a PartitionsByTopic<'a>>) -> OffsetFetchRequest<'a> {

@@ -255,7 +255,7 @@ async fn list(args: &AclListArgs, admin: &Admin, output: OutputFormat) -> Result
         acls.extend(admin.describe_acls(filter).await.map_err(explained)?);
     }
     // One ACL may match several filters, as one for `*` does.
-    acls.sort();
+    acls.sort_unstable();
     acls.dedup();
     if output.json {
         return Ok(acls.iter().try_for_each(|acl| output.line("", &fields(acl)))?);

@@ -1,6 +1,6 @@
 //! `ottla txn`: lists, describes and aborts transactions, and finds those that hold back consumers.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
 use serde_json::json;
@@ -141,7 +141,7 @@ async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransa
     let topic = admin.describe_topics(&[topic]).await?.remove(0).1?;
     let before = admin.open_transactions(&topic).await?;
     let ids = admin.list_transactions().await?;
-    let ids: BTreeMap<i64, String> = ids.into_iter().map(|id| (id.producer_id, id.transactional_id)).collect();
+    let ids: HashMap<i64, String> = ids.into_iter().map(|id| (id.producer_id, id.transactional_id)).collect();
     let mut found = Vec::new();
     for open in before {
         let id = match ids.get(&open.producer_id) {

@@ -1,6 +1,6 @@
 //! Moves of replicas to other brokers: how much is copied, how fast, and how long the rest takes.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
@@ -29,13 +29,13 @@ struct CopyProgress {
 }
 
 /// The new replicas that are copied, by partition and broker.
-type CopyProgressByReplica = BTreeMap<(TopicPartition, BrokerId), CopyProgress>;
+type CopyProgressByReplica = HashMap<(TopicPartition, BrokerId), CopyProgress>;
 
 /// The moves that were in progress at the first look or later.
 #[derive(Debug, Default)]
 pub struct ReassignmentProgress {
     /// The partitions that were moving at the last look.
-    moving: BTreeSet<TopicPartition>,
+    moving: HashSet<TopicPartition>,
     copies: CopyProgressByReplica,
     /// The latest looks: their times, and the number of bytes that were copied then.
     looks: VecDeque<(Duration, u64)>,
@@ -57,8 +57,9 @@ impl ReassignmentProgress {
     async fn look(&mut self, admin: &Admin, begun: Instant) -> Result<(), RequestError> {
         let moving = admin.list_reassignments().await?;
         let partitions: Vec<TopicPartition> = moving.iter().map(|found| found.partition.clone()).collect();
-        let brokers: BTreeSet<BrokerId> = moving.iter().flat_map(|found| found.replicas.iter().copied()).collect();
-        let brokers: Vec<BrokerId> = brokers.into_iter().collect();
+        let mut brokers: Vec<BrokerId> = moving.iter().flat_map(|found| found.replicas.iter().copied()).collect();
+        brokers.sort_unstable();
+        brokers.dedup();
         let replicas = match partitions.is_empty() {
             true => BTreeMap::new(),
             false => admin.describe_replicas(&brokers, Some(&partitions)).await,
@@ -68,7 +69,7 @@ impl ReassignmentProgress {
     }
 
     /// Stores what a look has found. New replicas that are no longer listed are complete.
-    fn note(&mut self, now: Duration, moving: BTreeSet<TopicPartition>, found: CopyProgressByReplica) {
+    fn note(&mut self, now: Duration, moving: HashSet<TopicPartition>, found: CopyProgressByReplica) {
         for (replica, copied) in &mut self.copies {
             if !found.contains_key(replica) {
                 copied.done = copied.all;

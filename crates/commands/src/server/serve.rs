@@ -225,7 +225,7 @@ fn environment(are_settings: bool) -> Result<Vec<(String, String)>, CommandError
             _ => {}
         }
     }
-    variables.sort();
+    variables.sort_unstable();
     Ok(variables)
 }
 

@@ -1,6 +1,6 @@
 //! The lag of a group: the number of records that it still has to read in each partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use record::{BrokerId, Offset};
 
@@ -49,11 +49,11 @@ impl Admin {
     async fn ends(
         &self,
         partitions: impl Iterator<Item = &TopicPartition>,
-    ) -> Result<BTreeMap<TopicPartition, Offset>, RequestError> {
+    ) -> Result<HashMap<TopicPartition, Offset>, RequestError> {
         let partitions: Vec<&TopicPartition> = partitions.collect();
         let mut topics: Vec<&str> = partitions.iter().map(|partition| partition.topic.as_str()).collect();
         topics.dedup();
-        let described: BTreeMap<String, _> = self.describe_topics(&topics).await?.into_iter().collect();
+        let described: HashMap<String, _> = self.describe_topics(&topics).await?.into_iter().collect();
         let is_led = |partition: &&&TopicPartition| {
             let found = described.get(&partition.topic).and_then(|topic| topic.as_ref().ok());
             let found = found.and_then(|topic| topic.partition(partition.partition));

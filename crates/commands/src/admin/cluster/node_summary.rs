@@ -71,7 +71,7 @@ impl NodeSummary {
         let is_broker = |id| registered.iter().any(|one| one.broker.id == id);
         let controllers = voters.iter().filter(|voter| !is_broker(voter.id));
         nodes.extend(controllers.map(|voter| NodeSummary::of_controller(voter.clone(), survey, topics)));
-        nodes.sort_by_key(|node| node.broker.id);
+        nodes.sort_unstable_by_key(|node| node.broker.id);
         nodes
     }
 

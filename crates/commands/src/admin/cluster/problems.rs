@@ -1,6 +1,6 @@
 //! Everything that is wrong with a cluster, each in a sentence with its remedy. `ottla cluster --check` fails on any.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use client::{BrokerId, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
@@ -121,7 +121,10 @@ fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String>
         one.leader == BrokerId::NONE && one.replicas.iter().any(&runs) && !one.replicas.iter().all(&runs)
     };
     let waiting: Vec<&Partition> = topics.iter().flat_map(|topic| &topic.partitions).filter(is_waiting).collect();
-    let absent: BTreeSet<&BrokerId> = waiting.iter().flat_map(|one| &one.replicas).filter(|id| !runs(id)).collect();
+    let mut absent: Vec<BrokerId> =
+        waiting.iter().flat_map(|one| &one.replicas).copied().filter(|id| !runs(id)).collect();
+    absent.sort_unstable();
+    absent.dedup();
     let ids: Vec<String> = absent.iter().map(ToString::to_string).collect();
     let (nodes, them) = if ids.len() == 1 { ("node", "it") } else { ("nodes", "them") };
     let wait = if waiting.len() == 1 { "waits" } else { "wait" };

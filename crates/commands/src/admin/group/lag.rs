@@ -1,6 +1,6 @@
 //! `ottla group lag`: shows the number of records that groups haven't read yet.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{HashMap, HashSet};
 
 use client::{Admin, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
 use serde_json::{Value, json};
@@ -79,8 +79,8 @@ async fn show(
 /// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned` to its members.
 async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<LagRow>, CommandError> {
     let mut lags = admin.group_lag(group, &assigned).await?;
-    let topics: BTreeSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
-    let mut all: BTreeSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
+    let topics: HashSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
+    let mut all: HashSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
     for (topic, described) in admin.describe_topics(&Vec::from_iter(topics)).await? {
         let partitions = described.iter().flat_map(|described| &described.partitions);
         all.extend(partitions.map(|partition| TopicPartition { topic: topic.clone(), partition: partition.index }));
@@ -91,7 +91,7 @@ async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Resu
     let uncommitted = lags.iter().filter(|lag| lag.committed.is_none() && lag.end.is_some());
     let wanted: Vec<_> = uncommitted.map(|lag| (lag.partition.clone(), OffsetSpec::Earliest)).collect();
     let found = admin.list_offsets(&wanted).await?.into_iter();
-    let starts: BTreeMap<TopicPartition, Offset> =
+    let starts: HashMap<TopicPartition, Offset> =
         found.filter_map(|(partition, found)| Some((partition, found.ok()?.offset?))).collect();
     let row = |offsets: PartitionLag| {
         let all_records = || Some((offsets.end? - *starts.get(&offsets.partition)?).max(0));
@@ -110,7 +110,7 @@ fn total(rows: &[LagRow]) -> String {
 }
 
 /// Returns for each partition the member that reads it: the member's instance id or else its client id, and its host.
-fn readers(group: &GroupDescription) -> BTreeMap<&TopicPartition, String> {
+fn readers(group: &GroupDescription) -> HashMap<&TopicPartition, String> {
     let of_member = |member: &'_ client::GroupMember| {
         let name = member.instance_id.as_ref().unwrap_or(&member.client_id);
         format!("{name} {}", member.host)

@@ -1,6 +1,6 @@
 //! `ottla group reset`: changes the committed offsets of a group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::Read;
 use std::path::PathBuf;
 
@@ -99,7 +99,7 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
 }
 
 /// The result of committing the new offset of each partition: success, or the broker's refusal.
-type CommitResults = BTreeMap<TopicPartition, Result<(), Refusal>>;
+type CommitResults = HashMap<TopicPartition, Result<(), Refusal>>;
 
 /// Returns the error for a partition that is missing in the broker's response to a commit of offsets.
 fn no_outcome() -> Option<Refusal> {
@@ -156,7 +156,7 @@ async fn partitions(
     admin: &Admin,
 ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
     let names: Vec<&str> = topics.iter().map(|chosen| chosen.topic.as_str()).collect();
-    let mut described: BTreeMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
+    let mut described: HashMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
     let mut chosen = BTreeMap::new();
     for TopicPartitions { topic, partitions } in topics {
         // A topic may be given twice, with different partitions.
@@ -188,11 +188,11 @@ async fn plan(
     };
     let by_time = match since {
         Some(ms) => look_up(&chosen, OffsetSpec::At(Timestamp(ms)), admin).await?,
-        None => BTreeMap::new(),
+        None => HashMap::new(),
     };
     let mut changes = Vec::new();
     for (partition, from_file) in chosen {
-        let of = |found: &BTreeMap<TopicPartition, OffsetFound>| found.get(&partition).and_then(|found| found.offset);
+        let of = |found: &HashMap<TopicPartition, OffsetFound>| found.get(&partition).and_then(|found| found.offset);
         let before = committed.get(&partition).copied();
         let latest = of(&latest).unwrap_or_default();
         let offsets = PartitionOffsets { earliest: of(&earliest).unwrap_or_default(), latest, committed: before };
@@ -226,7 +226,7 @@ async fn look_up(
     chosen: &BTreeMap<TopicPartition, Option<Offset>>,
     spec: OffsetSpec,
     admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, OffsetFound>, CommandError> {
+) -> Result<HashMap<TopicPartition, OffsetFound>, CommandError> {
     let chosen: Vec<_> = chosen.keys().map(|partition| (partition.clone(), spec)).collect();
     let found = admin.list_offsets(&chosen).await?;
     found.into_iter().map(|(partition, found)| Ok((partition, found?))).collect()
