@@ -12,21 +12,24 @@ use crate::keys::{client_metrics, group, topic};
 const HEAD: &str = "\
 # Configuration keys
 
-`ottla config-docs` writes this page from the tables in `crates/config/src`; a test fails when the page is out of date.
+`ottla config-docs` writes this page from the tables in `crates/config/src/keys`; a test fails when the page is out of
+date.
 
-Ottla has the keys, values and defaults of Apache Kafka 4.3. Only Ottla has the keys that begin with `ottla.`. The last column gives the effect of each key:
+Ottla has the keys, values and defaults of Apache Kafka 4.3. Only Ottla has the keys that begin with `ottla.`. The last
+column gives the effect of each key:
 
 - **obeyed**: Ottla does what Kafka does.
-- **no effect**: every valid value is accepted and changes nothing. The broker logs a warning with the reason at startup.
-- **other values are refused**: the broker does not start with another value than Kafka's default, because ignoring it would break a
-  promise, such as encryption.
+- **no effect**: every valid value is accepted and changes nothing. The broker logs a warning with the reason at
+  startup.
+- **other values are refused**: the broker does not start with another value than Kafka's default, because ignoring it
+  would break a promise, such as encryption.
 
-`cluster-wide` keys can be changed at run time for one broker or for all, `per-broker` keys for one broker, and `read-only` keys at
-startup only. At run time, keystores and truststores can be changed for single listeners: `listener.name.NAME.ssl.keystore.location`.
-Where Ottla has another default than Kafka, Kafka's follows in brackets.
+`cluster-wide` keys can be changed at run time for one broker or for all, `per-broker` keys for one broker, and
+`read-only` keys at startup only. At run time, keystores and truststores can be changed for single listeners:
+`listener.name.NAME.ssl.keystore.location`. Where Ottla has another default than Kafka, Kafka's follows in brackets.
 
-A single node starts with every value of `min.insync.replicas`, `offsets.topic.replication.factor` and similar keys: they never count
-more replicas than a topic has, or more brokers than there are.
+A single node starts with every value of `min.insync.replicas`, `offsets.topic.replication.factor` and similar keys:
+they never count more replicas than a topic has, or more brokers than there are.
 ";
 
 /// Returns the text of `docs/configs.md`, the page with all configuration keys.

@@ -18,6 +18,9 @@ use crate::sources::StartupSources;
 use mutate::{Run, mutate};
 use random::Random;
 
+const QUICK_CASES: usize = 3_000;
+const LONG_CASES: usize = 200_000;
+
 /// Values at the limits of the types that keys have, and values of the keys with a syntax of their own.
 const VALUES: [&str; 32] = [
     "",
@@ -61,7 +64,26 @@ fn value(random: &mut Random, key: &ConfigKeyInfo) -> &'static str {
 
 #[test]
 fn damaged_configuration_files_are_used_or_refused() {
-    let (run, keys) = (Run::new("configuration files", 200_000), keys::all().map(|key| key.info()).collect::<Vec<_>>());
+    load_damaged_files(QUICK_CASES);
+}
+
+#[test(long)]
+fn many_damaged_configuration_files_are_used_or_refused() {
+    load_damaged_files(LONG_CASES);
+}
+
+#[test]
+fn odd_settings_of_topics_are_used_or_refused() {
+    check_odd_topic_configs(QUICK_CASES);
+}
+
+#[test(long)]
+fn many_odd_settings_of_topics_are_used_or_refused() {
+    check_odd_topic_configs(LONG_CASES);
+}
+
+fn load_damaged_files(cases: usize) {
+    let (run, keys) = (Run::new("configuration files", cases), keys::all().map(|key| key.info()).collect::<Vec<_>>());
     let mut used = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
@@ -85,9 +107,8 @@ fn damaged_configuration_files_are_used_or_refused() {
     assert!(run.cases() < 1_000 || (run.cases() / 10..run.cases()).contains(&used), "{used} files were used");
 }
 
-#[test]
-fn odd_settings_of_topics_are_used_or_refused() {
-    let run = Run::new("settings of topics", 200_000);
+fn check_odd_topic_configs(cases: usize) {
+    let run = Run::new("settings of topics", cases);
     let mut used = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);

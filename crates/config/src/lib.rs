@@ -42,6 +42,10 @@
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.
 //! Files that settings name, such as those with passwords, are read through [`FileReader`].
 
+#[cfg(test)]
+#[macro_use]
+extern crate testkit;
+
 mod definition;
 pub mod describe;
 pub mod docs;
@@ -93,3 +97,8 @@ pub use settings::transaction_coordinator::TransactionsConfig;
 pub use settings::{Config, LogTaskIntervals};
 pub use sources::StartupSources;
 pub use sources::file_reader::FileReader;
+
+#[cfg(test)]
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

@@ -42,7 +42,7 @@ pub(super) fn decode_batch(
     let mut arena = RecordArena { bytes: Vec::with_capacity(batch.body().len()) };
     let mut parts = Vec::new();
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
-    let limits = Limits { max_ratio: usize::MAX, ..Limits::default() };
+    let limits = Limits::any_ratio();
     for record in batch.records(&limits, scratch)? {
         let record = record?;
         // Brokers send whole batches, so the first one may begin before the fetch offset.

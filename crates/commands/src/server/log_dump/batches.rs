@@ -100,7 +100,7 @@ impl BatchCheck {
 }
 
 fn check_records(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<(), RecordError> {
-    batch.records(&limits(), scratch)?.try_for_each(|record| record.map(|_| ()))
+    batch.records(&Limits::any_ratio(), scratch)?.try_for_each(|record| record.map(|_| ()))
 }
 
 struct BatchPrinter {
@@ -147,7 +147,7 @@ impl BatchPrinter {
         if !self.records {
             return Ok(());
         }
-        for record in batch.records(&limits(), &mut self.scratch).into_iter().flatten() {
+        for record in batch.records(&Limits::any_ratio(), &mut self.scratch).into_iter().flatten() {
             match record {
                 Ok(record) => write_record(out, &record)?,
                 // The verdict has the damage.
@@ -166,7 +166,7 @@ impl BatchPrinter {
     ) -> io::Result<()> {
         let mut object = header_json(position, batch.header(), verdict);
         if self.records {
-            let records = batch.records(&limits(), &mut self.scratch).into_iter().flatten();
+            let records = batch.records(&Limits::any_ratio(), &mut self.scratch).into_iter().flatten();
             object["records"] = records.map_while(Result::ok).map(|record| record_json(&record)).collect();
         }
         writeln!(out, "{object}")
@@ -251,11 +251,6 @@ fn record_json(record: &Record<'_>) -> Value {
     });
     object.insert("headers".to_owned(), headers.collect());
     object.into()
-}
-
-/// Returns the limits for decompressing a stored batch, which may have shrunk by any ratio.
-fn limits() -> Limits {
-    Limits { max_ratio: usize::MAX, ..Limits::default() }
 }
 
 #[cfg(test)]
