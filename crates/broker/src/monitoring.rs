@@ -6,4 +6,4 @@ mod replica_metrics;
 mod scrape;
 mod transaction_metrics;
 
-pub use http_endpoints::{MonitoredNode, ServingParts, ask};
+pub use http_endpoints::{MonitoredNode, MonitoredServices, ask};

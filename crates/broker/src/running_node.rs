@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use crate::monitoring::MonitoredNode;
 use crate::threads::audit::AuditThreads;
 use crate::threads::hosting::HostingThread;
-use crate::threads::log_maintenance::LogThreads;
+use crate::threads::log_maintenance::LogMaintenanceThreads;
 
 /// The threads of the coordinators.
 pub struct CoordinatorThreads {
@@ -34,7 +34,7 @@ pub struct CoordinatorThreads {
 /// A running node that serves clients until [`RunningNode::shutdown`].
 pub struct RunningNode {
     pub(crate) server: net::Server,
-    pub(crate) tasks: LogThreads,
+    pub(crate) tasks: LogMaintenanceThreads,
     pub(crate) node: Arc<Node>,
     pub(crate) controller: Option<ControllerThread>,
     pub(crate) hosting: HostingThread,
@@ -105,6 +105,7 @@ impl RunningNode {
     /// Stops the node cleanly: reads no more requests, sends the responses under way, then closes the logs and records the clean
     /// shutdown.
     pub fn shutdown(self) {
+        // First, so that health checks turn clients away while the node still serves.
         self.observed.stopping.store(true, Ordering::Relaxed);
         // Other nodes take over what this one leads while it still serves.
         let cluster = &self.node.config.cluster;
@@ -115,7 +116,10 @@ impl RunningNode {
         self.server.shutdown();
         self.renewal.into_iter().for_each(RenewalThread::stop);
         self.jwks.into_iter().for_each(JwksThread::stop);
+        // After the server, so that the last requests have their lines, and before the logs close: one may be its
+        // topic.
         self.audit.stop();
+        // These three write to logs, which must not change once they are closed.
         self.node.partitions.replica_fetchers.stop();
         self.tasks.stop();
         self.node.cluster.log_dir_moves.stop();
@@ -124,6 +128,7 @@ impl RunningNode {
         self.node.pools.blocking_work.stop();
         self.node.pools.disk_lookups.stop();
         self.node.cluster.peers.stop();
+        // Before the thread `hosting`, through which the controller's last images and answers go.
         self.controller.into_iter().for_each(ControllerThread::stop);
         self.hosting.stop();
         // Last, so that health checks report a stopping node until the end.

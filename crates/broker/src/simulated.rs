@@ -5,11 +5,11 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `simulated/starting.rs` | founds or joins a cluster, and opens the controller |
-//! | `simulated/returning.rs` | finds out whether the cluster has gone on without a node |
-//! | `simulated/writing.rs` | batches of producers, markers of transactions, compactions |
-//! | `simulated/leading.rs` | fetches of followers, which wait for records |
-//! | `simulated/following.rs` | copies partitions from their leaders |
+//! | `simulated/startup.rs` | founds or joins a cluster, and opens the controller |
+//! | `simulated/rejoin.rs` | finds out whether the cluster has gone on without a node |
+//! | `simulated/log_writes.rs` | batches of producers, markers of transactions, compactions |
+//! | `simulated/leader.rs` | fetches of followers, which wait for records |
+//! | `simulated/follower.rs` | copies partitions from their leaders |
 
 mod follower;
 mod leader;
@@ -43,10 +43,10 @@ use wire::messages::fetch::FetchRequest;
 
 pub use crate::start::bootstrap_decision::{Membership, NO_ANSWER, NodeState, Step};
 pub use cluster::membership::join_decision::JoinError;
-use follower::Leaders;
-use leader::Sessions;
+use follower::SimulatedFetchers;
+use leader::FollowerFetchSessions;
 pub use leader::{LeaderAnswer, ParkedFetch};
-pub use log_writes::Appended;
+pub use log_writes::UnacknowledgedBatch as Appended;
 pub use partitions::partition::Partition;
 pub use partitions::replica_fetcher::PartitionKey;
 pub use rejoin::{Origin, Place, worth_asking};
@@ -67,8 +67,8 @@ pub struct Replicas {
     requested: Vec<IsrChange>,
     /// The time of the next search for followers that have fallen behind.
     next_look: Duration,
-    leaders: Leaders,
-    sessions: Sessions,
+    leaders: SimulatedFetchers,
+    sessions: FollowerFetchSessions,
 }
 
 /// The shortest time between two searches for followers that have fallen behind.
@@ -92,8 +92,8 @@ impl Replicas {
             alterations: IsrChangeQueue::default(),
             requested: Vec::new(),
             next_look: Duration::ZERO,
-            leaders: Leaders::default(),
-            sessions: Sessions::default(),
+            leaders: SimulatedFetchers::default(),
+            sessions: FollowerFetchSessions::default(),
         }
     }
 

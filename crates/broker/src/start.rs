@@ -53,23 +53,23 @@ use record::Uuid;
 use security::Security;
 use tokio::sync::watch;
 
-use crate::monitoring::{MonitoredNode, ServingParts, http_endpoints};
+use crate::monitoring::{MonitoredNode, MonitoredServices, http_endpoints};
 use crate::running_node::{CoordinatorThreads, RunningNode};
 use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
 use crate::threads::hosting::HostingThread;
-use crate::threads::log_maintenance::LogThreads;
+use crate::threads::log_maintenance::LogMaintenanceThreads;
 use credentials::{CredentialSources, Credentials};
-use directories::Directories;
+use directories::DataDirectories;
 use discovery::cluster_search::{ClusterPlacement, ClusterSearch};
 use discovery::invitation::{InvitationOptions, get_certificate};
 use error::StartError;
 use kafka_replacement::KafkaRole;
-use replication::{Routes, replication_parts};
+use replication::{BrokerRoutes, replication_parts};
 use security::authentication::{JwksThread, NodeLogin, ScramUser, TokenSecrets};
 use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeTls};
 use security::listeners::insecure::{self, ListenerProtection};
 use security::quotas::Quotas;
-use sockets::Sockets;
+use sockets::ListeningSockets;
 use threads::{ThreadParts, start_threads};
 
 /// The longest time for which a start waits until the controllers know the log directories of its replicas.
@@ -138,17 +138,19 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let loaded = Config::load(&sources(&disk, options)?)?;
     loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     let mut config = loaded.config;
-    let mut directories = Directories::take(&disk, &config, options.replaces_kafka)?;
+    // First, because the locks keep a second process out before this one writes a file or binds a port.
+    let mut directories = DataDirectories::take(&disk, &config, options.replaces_kafka)?;
     let (locks, data_dirs) = (std::mem::take(&mut directories.locks), config.log_dirs.clone());
     // Bound before the logs are opened, so that a port in use is reported at once. No connection is accepted yet.
-    let sockets = Sockets::open(&mut config)?;
+    let sockets = ListeningSockets::open(&mut config)?;
     let handles = sockets.handles().map_err(StartError::Listen)?;
-    let Sockets { listeners: sockets, addresses } = sockets;
+    let ListeningSockets { listeners: sockets, addresses } = sockets;
     let observed = Arc::new(observed(&config, options));
     // Serves while the node waits for others and recovers its logs, so that no supervisor takes it for dead.
     let endpoint = options.metrics.as_ref().map(|address| metrics_server(address, &observed)).transpose()?;
+    // Before the node joins, because the cluster connects to it at once.
     get_certificate(&disk, &config, &addresses, &invited(options))?;
-    let beginning = discovery::cluster_search::find(ClusterSearch {
+    let placement = discovery::cluster_search::find(ClusterSearch {
         disk: &disk,
         config: &config,
         addresses: &addresses,
@@ -158,13 +160,11 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
         continues_kafka: directories.replaced == Some(KafkaRole::Controller),
         login: options.login.as_ref(),
     })?;
-    config.node_id = beginning.node;
+    // Only now is the id certain: it may come from the data directory, or from the cluster.
+    config.node_id = placement.node;
+    let bound = BoundNode { disk, config, placement: &placement, directories, addresses: &addresses };
     let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
-        prepare(
-            BoundNode { disk, config, beginning: &beginning, directories, addresses: &addresses },
-            &observed,
-            options,
-        )?;
+        prepare(bound, &observed, options)?;
     let requests = Arc::new(RequestService(Arc::clone(&node)));
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
@@ -172,9 +172,9 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let renewal = RenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
         .map_err(StartError::Threads)?;
     let jwks = JwksThread::start(node.security.authentication.jwks()).map_err(StartError::Threads)?;
-    // Clients that connect now wait until the logs are open. Other nodes are served at once, because this node may need them.
+    // Clients wait until the logs are open. Other nodes are served at once, because this node may need them.
     let (incarnation, images) = (lifecycle.registration.incarnation, lifecycle.images.clone());
-    begin_lifecycle(&node, follower, lifecycle, beginning.names_others).map_err(StartError::Threads)?;
+    begin_lifecycle(&node, follower, lifecycle, placement.names_others).map_err(StartError::Threads)?;
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
     insecure::warn(&node.config, &ListenerProtection::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
@@ -203,15 +203,14 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     })
 }
 
-/// Returns the listening sockets with their encryption.
 fn with_tls(sockets: Vec<net::Listener>, protected: &[Option<Arc<EncryptedListener>>]) -> Vec<net::Listener> {
     let tls = protected.iter().map(|listener| listener.as_ref().map(|listener| Arc::clone(&listener.tls)));
     sockets.into_iter().zip(tls).map(|(socket, tls)| net::Listener { tls, ..socket }).collect()
 }
 
 /// Returns the parts of the node that health checks and metrics observe once it serves clients.
-fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedListener>>]) -> ServingParts {
-    ServingParts {
+fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedListener>>]) -> MonitoredServices {
+    MonitoredServices {
         broker: node.config.broker_id(),
         published: Arc::clone(&node.partitions.published),
         peers: node.cluster.peers.clone(),
@@ -288,6 +287,7 @@ fn begin_lifecycle(
     lifecycle: BrokerLifecycle,
     names_others: bool,
 ) -> io::Result<()> {
+    // The fetcher registers the broker itself, once the first image shows that the node can serve in the cluster.
     if let Some(follower) = follower {
         node.cluster.peers.start()?;
         node.cluster.peers.follow(follower, lifecycle);
@@ -316,6 +316,7 @@ fn wait_until_in_service(
     runtime.block_on(async {
         let in_service = async {
             let durability = hosting.opened().await.ok_or(StartError::Stopped)??;
+            // Only open logs tell in which directories the replicas are.
             node.cluster.peers.start_reports().map_err(StartError::Threads)?;
             if !node.config.cluster.roles.broker {
                 return Ok("as a controller without partitions, each decision is on disk".to_owned());
@@ -356,8 +357,8 @@ fn refusal(end: LifecycleEnd) -> String {
 struct BoundNode<'a> {
     disk: Disk,
     config: Config,
-    beginning: &'a ClusterPlacement,
-    directories: Directories,
+    placement: &'a ClusterPlacement,
+    directories: DataDirectories,
     /// The addresses on which the node listens, in the order of `config.listeners`.
     addresses: &'a [SocketAddr],
 }
@@ -365,26 +366,26 @@ struct BoundNode<'a> {
 /// Opens the metadata log and starts the threads of the node, which open the logs of all partitions. Only the listeners are missing
 /// then.
 fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) -> Result<PreparedNode, StartError> {
-    let BoundNode { disk, config, beginning, mut directories, addresses } = bound;
+    let BoundNode { disk, config, placement, mut directories, addresses } = bound;
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
-    let joined = metadata_source::open((&disk, &config, &rng, &clock), beginning, &mut directories, addresses)?;
+    let joined = metadata_source::open((&disk, &config, &rng, &clock), placement, &mut directories, addresses)?;
     let (cluster, directory, stored) = (joined.cluster, joined.directory, joined.source.image());
     let registration = registration(&config, addresses, cluster, directories.log_dir_ids(), &rng);
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
     let Credentials { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
-        open_credentials((&disk, &config, &rng, &clock), options, beginning, addresses, stored, &published)?;
+        open_credentials((&disk, &config, &rng, &clock), options, placement, addresses, stored, &published)?;
     let pools = Pools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
-    let (replication, Routes { to_coordinators: route, to_replicas, to_audit_topic }) =
+    let (replication, BrokerRoutes { to_coordinators: route, to_replicas, to_audit_topic }) =
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
-    let (first_users, view) = (first_users(options, &config, beginning, &rng), Arc::clone(&published));
+    let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
     let parts =
         ThreadParts { joined, protection, first_users, registration, directories, published: view, replication, route };
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let peer_admission =
-        PeerAdmission::new(&config, addresses, beginning.names_others, &started.quorum.borrow().status);
+        PeerAdmission::new(&config, addresses, placement.names_others, &started.quorum.borrow().status);
     let cluster = Cluster {
         id: cluster,
         directory_id: directory,
@@ -417,7 +418,8 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
         log_levels: options.log_levels.clone(),
         config,
     });
-    let tasks = LogThreads::start(&node, started.signals.into_iter(), to_replicas).map_err(StartError::Threads)?;
+    let tasks =
+        LogMaintenanceThreads::start(&node, started.signals.into_iter(), to_replicas).map_err(StartError::Threads)?;
     Ok(PreparedNode {
         audit: audit.start(&node, to_audit_topic).map_err(StartError::Threads)?,
         node,
@@ -455,7 +457,7 @@ fn open_audit_log(disk: &Disk, config: &Config, metrics: &Metrics) -> Result<Uns
 fn open_credentials(
     (disk, config, rng, clock): (&Disk, &Config, &Rng, &Clock),
     options: &Options,
-    beginning: &ClusterPlacement,
+    placement: &ClusterPlacement,
     addresses: &[SocketAddr],
     image: Arc<Image>,
     published: &Arc<ArcSwap<View>>,
@@ -466,7 +468,7 @@ fn open_credentials(
         serve: options.tls.as_ref(),
         login: options.login.as_ref(),
         authority: options.join_authority.as_deref(),
-        beginning,
+        placement,
         addresses,
         clock,
         rng,
@@ -489,6 +491,7 @@ pub fn registration(
         endpoints: endpoints(&config.listeners, addresses),
         features: features::announced(config),
         log_dirs,
+        // `start_threads` sets both epochs, when it has read the log directories.
         previous_epoch: -1,
         rack: config.rack.as_deref().map(Into::into),
         continued_epoch: -1,
@@ -505,19 +508,20 @@ struct PreparedNode {
     controller: Option<ControllerThread>,
     hosting: HostingThread,
     coordinators: CoordinatorThreads,
-    tasks: LogThreads,
+    tasks: LogMaintenanceThreads,
     audit: AuditThreads,
     encryption: Encryption,
-    /// The follower of the metadata log; `None` if this node has a controller.
+    /// The fetcher of the metadata log; `None` if this node has a controller.
     follower: Option<MetadataFetcher>,
-    /// The things with which the broker keeps itself registered once there are other nodes.
+    /// The lifecycle that keeps the broker registered once there are other nodes.
     lifecycle: BrokerLifecycle,
 }
 
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.
-fn first_users(options: &Options, config: &Config, beginning: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
-    if beginning.cluster.is_none() {
+fn first_users(options: &Options, config: &Config, placement: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
+    if placement.cluster.is_none() {
         let mut users = settings_files::users_of_variables(config, rng);
+        // The command line wins over the environment.
         users.retain(|user| !options.add_scram.iter().any(|added| added.name == user.name && added.hash == user.hash));
         return [users, options.add_scram.clone()].concat();
     }

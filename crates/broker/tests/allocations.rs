@@ -1,5 +1,5 @@
-//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat, while access
-//! rules decide on each of them.
+//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat, while ACLs
+//! decide on each of them.
 #![expect(clippy::disallowed_types, reason = "the test is a client")]
 #![expect(unsafe_code, reason = "a counting allocator is an allocator")]
 

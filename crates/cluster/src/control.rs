@@ -1,7 +1,7 @@
 //! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
 //!
-//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits ([`decisions`]). The thread
-//! `hosting` puts each new state of the metadata in force on this node, and only then answers ([`following`]). So a client that gets
+//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits ([`ControllerDriver`]). The thread
+//! `hosting` puts each new state of the metadata in force on this node, and only then answers. So a client that gets
 //! the reply to a CreateTopics request can use the topic at once.
 
 mod controller_inbox;
@@ -32,8 +32,8 @@ pub use hosting_inbox::{HostingInbox, HostingOrders, HostingReceiver};
 /// threads.
 #[derive(Clone)]
 pub struct Control {
-    /// The way to this node's controller; `None` if the node has none.
-    decisions: Option<SyncSender<ControllerOrder>>,
+    /// The queue of this node's controller; `None` if the node has none.
+    to_controller: Option<SyncSender<ControllerOrder>>,
     /// The places for requests of clients among the orders. The other places are kept for nodes.
     client_places: Arc<Semaphore>,
     probe_targets: watch::Receiver<Vec<ProbeTarget>>,
@@ -45,12 +45,12 @@ impl Control {
     /// on a node whose controller isn't the active one.
     pub fn without_controller(hosting: HostingInbox) -> Control {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
-        Control { decisions: None, client_places, probe_targets, hosting }
+        Control { to_controller: None, client_places, probe_targets, hosting }
     }
 
     /// Returns whether this node has a controller, active or not.
     pub fn has_controller(&self) -> bool {
-        self.decisions.is_some()
+        self.to_controller.is_some()
     }
 
     /// Creates the topics in `wanted`. Returns one result for each topic.
@@ -183,7 +183,7 @@ impl Control {
         }
     }
 
-    /// Requests that the hosting thread tries again to open the partitions that are offline. Does not wait for the result.
+    /// Requests that the thread `hosting` tries again to open the partitions that are offline. Does not wait for the result.
     pub fn open_offline(&self) {
         self.hosting.add(|orders| orders.opens_offline = true);
     }
@@ -208,19 +208,21 @@ impl Control {
 
     /// Sends an order that has no answer. Drops the order if too many others wait.
     fn tell(&self, order: ControllerOrder) {
-        if let Some(decisions) = &self.decisions {
-            let _ = decisions.try_send(order);
+        if let Some(to_controller) = &self.to_controller {
+            let _ = to_controller.try_send(order);
         }
     }
 
     async fn send(&self, order: impl FnOnce(ControllerReply) -> ControllerOrder) -> Result<Answer, ControlError> {
-        let decisions = self.decisions.as_ref().ok_or(ControlError::NotController)?;
+        let to_controller = self.to_controller.as_ref().ok_or(ControlError::NotController)?;
         let (answered, answer) = oneshot::channel();
         let order = order(answered);
         let is_of_client = matches!(&order, ControllerOrder::Request { request, .. } if request.is_of_client());
+        // Held until the answer comes, so that clients can't crowd out heartbeats and messages of the quorum.
         let _place =
             is_of_client.then(|| self.client_places.try_acquire()).transpose().map_err(|_| ControlError::Busy)?;
-        decisions.try_send(order).map_err(|error| match error {
+        // An event loop calls this, and must not block on a full queue.
+        to_controller.try_send(order).map_err(|error| match error {
             TrySendError::Full(_) => ControlError::Busy,
             TrySendError::Disconnected(_) => ControlError::Stopping,
         })?;

@@ -53,6 +53,7 @@ impl LogDirMoves {
     /// are waiting or the node is stopping.
     pub fn start(&self, topic: &str, topic_id: Uuid, partition: &Arc<Partition>, target: usize) -> ErrorCode {
         let key = (topic_id, partition.index().0);
+        // Held to the end, so that a move which finishes at once finds its entry to remove.
         let mut moves = self.0.lock();
         if let Some(earlier) = moves.get(&key) {
             if earlier.target == target {
@@ -61,6 +62,7 @@ impl LogDirMoves {
             earlier.cancel();
             moves.remove(&key);
         }
+        // After the cancellation: to name the present directory is how a client cancels a move.
         if self.0.dirs.index_of(partition.dir()) == target {
             return ErrorCode::NONE;
         }
@@ -86,6 +88,7 @@ impl LogDirMoves {
     /// Cancels all moves of partitions and ends the copying thread. Must be called before the logs are closed.
     pub fn stop(&self) {
         self.0.lock().values().for_each(|one| one.cancel());
+        // Dropped outside the locks: the thread needs that of the moves to end.
         let pool = self.0.lock_pool().take();
         drop(pool);
     }
@@ -104,6 +107,7 @@ impl LogDirMoves {
         }
         let mut moves = self.0.lock();
         let key = (partition_move.topic_id, partition_move.partition.index().0);
+        // A newer move of the partition may have taken the entry.
         if moves.get(&key).is_some_and(|current| Arc::ptr_eq(current, partition_move)) {
             moves.remove(&key);
         }
@@ -125,6 +129,7 @@ impl LogDirMoves {
     /// because its leader doesn't have them: the copy must begin again.
     fn copy_once(&self, partition_move: &Arc<LogDirMove>) -> io::Result<Option<FinishedCopy>> {
         let (partition, to) = (&partition_move.partition, &self.0.dirs.all()[partition_move.target]);
+        // Read before the copy begins, so that no truncation during it goes unnoticed.
         let truncations = partition.truncations();
         let mut copy = FutureLog::begin(partition.dir(), to, &partition_move.log_name, partition.reader().clone())?;
         let copied = loop {
@@ -138,6 +143,7 @@ impl LogDirMoves {
         // Leaves the thread `hosting` little to sync.
         let copied = copied.and_then(|_| partition.sync().map_err(io::Error::other));
         match copied {
+            // Before the errors, because a truncation may have caused them.
             _ if partition.truncations() != truncations => {
                 copy.abandon();
                 Ok(None)

@@ -79,7 +79,7 @@ struct Shared {
     foreign_calls: ForeignCalls,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
-    /// The things with which the broker keeps itself registered, until the thread `peers` takes them.
+    /// The lifecycle that keeps the broker registered, until the thread `peers` takes them.
     lifecycle: Mutex<Option<BrokerLifecycle>>,
     /// The end of the broker's lifecycle; `None` while it lives.
     end: watch::Sender<Option<LifecycleEnd>>,
@@ -228,7 +228,7 @@ impl Peers {
         let _ = self.0.controller.set(controller);
     }
 
-    /// Sets the things with which the broker keeps itself registered, from [`Peers::start`] on. The thread `peers` may run already,
+    /// Sets the lifecycle that keeps the broker registered, from [`Peers::start`] on. The thread `peers` may run already,
     /// because a controller that starts again answers the others at once.
     pub fn set_lifecycle(&self, lifecycle: BrokerLifecycle) {
         // Locked so that a start at the same time either finds the lifecycle or has ended.
@@ -293,8 +293,9 @@ impl Peers {
         &self.running().runtime
     }
 
-    /// Replaces the active controller, on a node that isn't a member of the quorum and learns it by following the metadata log.
+    /// Replaces the active controller, which the node has learned from its quorum or by fetching the metadata log.
     fn set_active(&self, active: Option<ActiveController>) {
+        // The links first: a request that the change wakes looks its link up at once.
         if let Some(ActiveController { node, addresses }) = &active {
             let running = self.running();
             for links in [&running.controllers, &running.heartbeats, &running.forwarding] {

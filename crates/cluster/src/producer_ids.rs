@@ -30,6 +30,8 @@ impl ProducerIds {
             if let Some(id) = self.take() {
                 return Ok(id);
             }
+            // No lock is held meanwhile. If two requests get a block each, the rest of one is lost, but no id is given
+            // twice.
             let block = allocate().await?;
             *self.block() = block;
         }

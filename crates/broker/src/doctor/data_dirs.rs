@@ -7,7 +7,7 @@ use config::Config;
 use host::{Disk, system};
 
 use super::finding::Finding;
-use crate::start::kafka_replacement::{self, KafkaRole, ReplaceError};
+use crate::start::kafka_replacement::{self, KafkaReplacementError, KafkaRole};
 use crate::start::{directories, meta_properties};
 
 /// The free space in bytes below which `ottla doctor` warns that the disk is nearly full.
@@ -62,7 +62,7 @@ fn is_metadata_dir(config: &Config, dir: &Path) -> bool {
 }
 
 /// Returns a text on the node of Apache Kafka as which a start would continue; `None` if the directories are Ottla's already.
-fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, ReplaceError> {
+fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, KafkaReplacementError> {
     let log_dirs: Vec<&Path> =
         config.log_dirs.iter().map(PathBuf::as_path).filter(|dir| disk.read_dir(dir).is_ok()).collect();
     let replaced = kafka_replacement::examine(disk, config, &log_dirs)?;

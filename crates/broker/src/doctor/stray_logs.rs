@@ -14,7 +14,7 @@ const SHOWN_MAX: usize = 50;
 /// Returns a finding for each stray log, with advice how to restore it.
 pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
     let dirs: Vec<LogDir> = config.log_dirs.iter().map(|path| LogDir::new(disk.clone(), path.clone())).collect();
-    // An unreadable directory has a finding from `data.rs` already.
+    // An unreadable directory has a finding from `data_dirs.rs` already.
     let strays_of = |dir| strays(dir).into_iter().map(move |stray| (dir, stray));
     let strays: Vec<(&LogDir, Leftover)> = dirs.iter().flat_map(strays_of).collect();
     let mut findings: Vec<_> = strays.iter().take(SHOWN_MAX).map(|(dir, stray)| finding(&dirs, dir, stray)).collect();

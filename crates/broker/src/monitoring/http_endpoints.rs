@@ -40,13 +40,13 @@ pub struct MonitoredNode {
     /// The log directories of the node, once they are open.
     pub dirs: OnceLock<Arc<LogDirs>>,
     /// The parts of the node that exist only once it serves clients.
-    pub serving: OnceLock<ServingParts>,
+    pub serving: OnceLock<MonitoredServices>,
     /// `true` once the node has begun to stop.
     pub stopping: AtomicBool,
 }
 
 /// The parts of a node that exist only once it serves clients, for the HTTP endpoints.
-pub struct ServingParts {
+pub struct MonitoredServices {
     /// The id of this node.
     pub broker: BrokerId,
     /// The latest view of the cluster: the topics and their open partitions.
@@ -65,7 +65,7 @@ pub struct ServingParts {
     pub logins: Vec<Arc<SaslListener>>,
 }
 
-impl ServingParts {
+impl MonitoredServices {
     /// Returns whether the controllers have fenced this broker, so that it leads no partitions.
     fn is_fenced(&self, now: Duration) -> bool {
         self.peers.has_lost_session(now)
@@ -110,7 +110,7 @@ fn status(problems: Vec<String>, good: &str) -> HttpResponse {
 
 impl MonitoredNode {
     /// Stores the parts that exist once the node serves clients. From then on the node counts as ready.
-    pub fn serve(&self, serving: ServingParts) {
+    pub fn serve(&self, serving: MonitoredServices) {
         if self.serving.set(serving).is_err() {
             unreachable!("a node starts once");
         }
@@ -194,7 +194,7 @@ impl MonitoredNode {
         }
         let now = self.metrics.clock.monotonic();
         reasons.extend(self.serving.get().and_then(|serving| serving.peers.foreign_calls().advice(now)));
-        if self.serving.get().is_some_and(ServingParts::has_only_offline_replicas) {
+        if self.serving.get().is_some_and(MonitoredServices::has_only_offline_replicas) {
             reasons.push("all replicas of this node are offline: see the broker's log for the reason".to_owned());
         }
         if self.dirs.get().is_some_and(|dirs| dirs.have_failed()) {
@@ -263,7 +263,7 @@ mod tests {
         let (_state, quorum) = watch::channel(Arc::default());
         let connecting = PeerConnectOptions { protection: Protection::default(), listener: String::new() };
         let peers = Peers::new(BrokerId(1), Uuid::ZERO, connecting, &config::Cluster::default().times, quorum);
-        node.serve(ServingParts {
+        node.serve(MonitoredServices {
             broker: BrokerId(1),
             published,
             peers,

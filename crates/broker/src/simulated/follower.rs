@@ -1,4 +1,4 @@
-//! The follower's side of a simulated broker: copies partitions from their leaders, as `followers/leader.rs` does.
+//! The follower's side of a simulated broker: copies partitions from their leaders, as a replica fetcher does.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use super::leader::{LeaderAnswer, VERSION};
 
 /// The leaders from which a broker copies partitions.
 #[derive(Default)]
-pub struct Leaders(BTreeMap<BrokerId, Leader>);
+pub struct SimulatedFetchers(BTreeMap<BrokerId, Leader>);
 
 /// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a fetch loop of their own.
 struct Leader {
@@ -78,7 +78,7 @@ impl FetchLoop {
     }
 }
 
-impl Leaders {
+impl SimulatedFetchers {
     /// Copies a partition from its leader, from the next fetch on.
     pub(super) fn follow(&mut self, followed: FollowedPartition) {
         self.0.entry(followed.leader).or_default().inbox.push(followed);

@@ -22,7 +22,7 @@ const MAX_BYTES: u32 = 2_000;
 
 /// The fetch sessions of followers.
 #[derive(Default)]
-pub struct Sessions {
+pub struct FollowerFetchSessions {
     sessions: BTreeMap<i32, Arc<FetchSession>>,
     latest: i32,
 }
@@ -46,7 +46,7 @@ pub struct LeaderAnswer {
     pub(super) ranges: BTreeMap<PartitionKey, (Offset, Offset)>,
 }
 
-impl Sessions {
+impl FollowerFetchSessions {
     /// Begins to serve a fetch of a follower. [`answer`] returns the response.
     ///
     /// # Errors

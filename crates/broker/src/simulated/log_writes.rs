@@ -15,16 +15,16 @@ use record::{Offset, Timestamp};
 use storage::{AppendOutcome, Outcomes, TransactionEnd};
 
 /// A batch that was appended, and is not acknowledged yet.
-pub struct Appended {
+pub struct UnacknowledgedBatch {
     /// The offset of the batch.
     pub offset: Offset,
     partition: Arc<Partition>,
     point: AckPoint,
 }
 
-impl Appended {
+impl UnacknowledgedBatch {
     /// Appends a batch of a producer with `acks=all`. A batch of a transaction begins it. Returns `None` if the partition refuses.
-    pub fn batch(partition: &Arc<Partition>, batch: &[u8], now: Timestamp) -> Option<Appended> {
+    pub fn batch(partition: &Arc<Partition>, batch: &[u8], now: Timestamp) -> Option<UnacknowledgedBatch> {
         partition.check_in_sync().ok()?;
         let header = *record::Batch::parse(batch).expect("the simulator makes valid batches").header();
         if header.attributes.is_transactional() {
@@ -36,18 +36,18 @@ impl Appended {
         let point = partition.append(&[batch], now, &mut outcomes).ok()?;
         match outcomes.first() {
             Some(AppendOutcome::Appended { base_offset }) => {
-                Some(Appended { offset: *base_offset, partition: Arc::clone(partition), point })
+                Some(UnacknowledgedBatch { offset: *base_offset, partition: Arc::clone(partition), point })
             }
             _ => None,
         }
     }
 
     /// Appends the marker that ends a transaction. Returns `None` if the partition refuses.
-    pub fn marker(partition: &Arc<Partition>, end: &TransactionEnd, now: Timestamp) -> Option<Appended> {
+    pub fn marker(partition: &Arc<Partition>, end: &TransactionEnd, now: Timestamp) -> Option<UnacknowledgedBatch> {
         partition.check_in_sync().ok()?;
         let offset = partition.reader().end().offset;
         let point = partition.end_transaction(end, now).ok()?;
-        Some(Appended { offset, partition: Arc::clone(partition), point })
+        Some(UnacknowledgedBatch { offset, partition: Arc::clone(partition), point })
     }
 
     /// Returns `true` once the batch may be acknowledged, `false` if it never may, and `None` while neither is known.

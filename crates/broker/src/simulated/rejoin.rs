@@ -1,4 +1,4 @@
-//! The place of a simulated node that has metadata of its own, found as `start/rejoining.rs` finds it.
+//! The place of a simulated node that has metadata of its own, found as `start/discovery/rejoin.rs` finds it.
 
 use std::io;
 use std::path::PathBuf;

@@ -19,7 +19,7 @@ use record::{BrokerId, Uuid};
 
 use super::rejoin::{Origin, Place, worth_asking};
 use crate::start::bootstrap_decision::{self, BootstrapFacts, Membership, NodeState, SeedNode, Step};
-use crate::start::directories::Directories;
+use crate::start::directories::DataDirectories;
 use crate::start::discovery::cluster_search::ClusterPlacement;
 use crate::start::error::StartError;
 use crate::start::metadata_source::{self, MetadataSource};
@@ -30,7 +30,7 @@ pub struct StartingNode {
     disk: Disk,
     rng: Rng,
     config: Config,
-    directories: Directories,
+    directories: DataDirectories,
     address: SocketAddr,
     starting: BootstrapFacts,
     origin: Origin,
@@ -76,7 +76,7 @@ impl StartingNode {
     /// The settings are invalid, or the directory can't be used.
     pub fn new(disk: Disk, sources: &Sources, address: SocketAddr, rng: Rng) -> Result<StartingNode, StartError> {
         let config = Config::load(sources)?.config;
-        let directories = Directories::take(&disk, &config, false)?;
+        let directories = DataDirectories::take(&disk, &config, false)?;
         let dir = &config.metadata_dir;
         let (stored, stored_id) = (meta_properties::membership(&disk, dir)?, meta_properties::stored_id(&disk, dir)?);
         let has_begun = meta_properties::has_begun(&disk, dir)?;
@@ -199,7 +199,7 @@ impl StartingNode {
     /// The disk has failed, or the data belong to another node.
     pub fn open(mut self, membership: Option<Membership>, clock: &Clock) -> Result<StartedNode, StartError> {
         let own_id = membership.map(|member| member.node).or(self.starting.own_id());
-        let beginning = ClusterPlacement {
+        let placement = ClusterPlacement {
             node: own_id.unwrap_or(self.config.node_id),
             cluster: membership.map(|member| member.cluster),
             directory: self.starting.directory,
@@ -208,11 +208,11 @@ impl StartingNode {
             only_follows: false,
             continues_kafka: false,
         };
-        self.config.node_id = beginning.node;
+        self.config.node_id = placement.node;
         let (config, addresses) = (&self.config, [self.address]);
         let joined = metadata_source::open(
             (&self.disk, config, &self.rng, clock),
-            &beginning,
+            &placement,
             &mut self.directories,
             &addresses,
         )?;

@@ -226,6 +226,7 @@ pub fn decide(starting: &BootstrapFacts) -> Result<Step, FoundingError> {
     if others.is_empty() {
         return Ok(Step::Found);
     }
+    // One member is enough, also if other nodes are silent: to join creates no second cluster.
     if let Some((first, cluster, gives_ids)) = members.first() {
         if let Some((other, ..)) = members.iter().find(|(_, other, _)| other != cluster) {
             return Err(FoundingError::TwoClusters { one: first.address.clone(), other: other.address.clone() });
@@ -240,6 +241,7 @@ pub fn decide(starting: &BootstrapFacts) -> Result<Step, FoundingError> {
         return Ok(Step::Join { cluster: *cluster, through });
     }
     starting.check_ids(&others)?;
+    // A silent node may be a member of a cluster, so nobody founds one before all have answered.
     match unreachable(&others) {
         Some(reason) => Ok(Step::Wait { reason, founder: None }),
         None => Ok(starting.agree(&others)),
@@ -339,6 +341,7 @@ impl BootstrapFacts {
     /// Returns the next step when all named nodes are empty: the node that all of them expect to found the cluster does so.
     fn agree(&self, others: &[&SeedNode]) -> Step {
         let candidates = self.candidates(others);
+        // All nodes must choose alike: by the lowest id, nodes without one last, and then by the directory id.
         let founder = candidates.iter().min_by_key(|node| (node.id.is_none(), node.id, node.directory));
         let founder = founder.expect("all other named nodes are empty, and there is at least one");
         let reason = match founder.directory == self.directory {

@@ -24,7 +24,7 @@ pub struct StartedCoordinators {
     pub threads: CoordinatorThreads,
 }
 
-/// Creates the coordinators of groups and transactions, and starts their threads. `route` is the way to other brokers.
+/// Creates the coordinators of groups and transactions, and starts their threads. `route` leads to other brokers.
 pub fn start_coordinators(
     config: &Config,
     published: &Arc<ArcSwap<View>>,

@@ -45,7 +45,7 @@ pub struct CredentialSources<'a> {
     /// The file with the certificate authority of the named nodes (`--ca`); `None` without the option.
     pub authority: Option<&'a Path>,
     /// The place of the node in its cluster.
-    pub beginning: &'a ClusterPlacement,
+    pub placement: &'a ClusterPlacement,
     /// The addresses on which the node listens, in the order of `config.listeners`.
     pub addresses: &'a [SocketAddr],
     /// The clock for the validity of certificates.
@@ -71,9 +71,9 @@ impl Credentials {
         let image = Arc::clone(&of.image);
         let authentication = Authentication::open(&AuthenticationSources { disk, config, login, rng, image })?;
         let between_brokers = protection_like(of, &encryption, listener_between_brokers(config))?;
-        let is_remote = of.beginning.names_others && config.remote_controller_listener().is_some();
+        let is_remote = of.placement.names_others && config.remote_controller_listener().is_some();
         let to_controllers = match () {
-            () if of.beginning.only_follows => protection_to_named(config, of.authority, &encryption, login)?,
+            () if of.placement.only_follows => protection_to_named(config, of.authority, &encryption, login)?,
             () if is_remote => protection_to_named(config, None, &encryption, login)?,
             () => protection_like(of, &encryption, listener_for_nodes(config))?,
         };
@@ -92,7 +92,7 @@ fn protection_like(
 ) -> Result<Protection, StartError> {
     let tls = encryption.listeners[listener].as_ref().map(|listener| Tls::of_listener(Arc::clone(&listener.tls)));
     let config::Listener { name, has_sasl, .. } = &of.config.listeners[listener];
-    let is_single = !of.config.cluster.takes_nodes && !of.beginning.names_others;
+    let is_single = !of.config.cluster.takes_nodes && !of.placement.names_others;
     match login_to(of.config, name, *has_sasl, of.login, tls.clone()) {
         Err(AuthenticationError::NoLogin(_)) if is_single => Ok(Protection { tls, sasl: None }),
         protection => Ok(protection?),

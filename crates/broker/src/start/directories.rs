@@ -22,16 +22,16 @@ use super::meta_properties::{self, IdentityError};
 use known_dirs::KnownDirs;
 
 /// The data directories of a starting node: those of `log.dirs` and that of the metadata log.
-pub struct Directories {
+pub struct DataDirectories {
     /// The data directories in the order of `log.dirs`. A separate directory for the metadata log comes last.
-    dirs: Vec<Directory>,
+    dirs: Vec<DataDirectory>,
     /// The index in `dirs` of the directory that holds the metadata log.
     metadata: usize,
     /// `true` when the last directory in `dirs` holds the metadata log only.
     has_metadata_dir: bool,
     /// `true` when a log directory that this node used before is missing.
     is_dir_missing: bool,
-    /// The `directory.id` of each usable directory, with the directory's index in `dirs`. Empty before [`Directories::identify`].
+    /// The `directory.id` of each usable directory, with the directory's index in `dirs`. Empty before [`DataDirectories::identify`].
     ids: Vec<(usize, Uuid)>,
     /// The part that a stopped node of Apache Kafka had in its cluster, if this start takes over its directories.
     pub replaced: Option<KafkaRole>,
@@ -39,18 +39,19 @@ pub struct Directories {
     pub locks: Vec<DirLock>,
 }
 
-struct Directory {
+struct DataDirectory {
     path: PathBuf,
     /// The error that makes the directory unusable; `None` while it is in order.
     fault: Option<io::Error>,
 }
 
-impl Directories {
+impl DataDirectories {
     /// Creates and locks the data directories of `config`. Writes nothing to a directory that belongs to another node. With
     /// `replaces_kafka`, the directories may be those of a stopped node of Apache Kafka, as which this one continues.
-    pub fn take(disk: &Disk, config: &Config, replaces_kafka: bool) -> Result<Directories, StartError> {
+    pub fn take(disk: &Disk, config: &Config, replaces_kafka: bool) -> Result<DataDirectories, StartError> {
         let mut paths = config.log_dirs.clone();
         let mut faults: Vec<_> = paths.iter().map(|path| disk.create_dir_all(path).err()).collect();
+        // Before the locks: a directory that is named twice would look like one that another process uses.
         refuse_same(&paths, &faults)?;
         let metadata_dir = &config.metadata_dir;
         disk.create_dir_all(metadata_dir).map_err(|source| StartError::in_dir(metadata_dir, source))?;
@@ -61,8 +62,8 @@ impl Directories {
             paths.push(metadata_dir.clone());
             faults.push(None);
         }
-        let mut taken = Directories {
-            dirs: paths.into_iter().zip(faults).map(|(path, fault)| Directory { path, fault }).collect(),
+        let mut taken = DataDirectories {
+            dirs: paths.into_iter().zip(faults).map(|(path, fault)| DataDirectory { path, fault }).collect(),
             metadata: metadata.unwrap_or(config.log_dirs.len()),
             has_metadata_dir: metadata.is_none(),
             is_dir_missing: false,
@@ -73,6 +74,7 @@ impl Directories {
         if replaces_kafka {
             taken.replaced = kafka_replacement::examine(disk, config, &taken.log_dirs())?;
         }
+        // Before the locks, so that a refused directory of another broker stays as it is.
         if taken.replaced.is_none() {
             taken.refuse_foreign(disk)?;
         }
@@ -136,6 +138,7 @@ impl Directories {
             ids.extend(self.unless_faulty(index, id)?.map(|id| (index, id)));
         }
         let found: Vec<Uuid> = ids.iter().filter_map(|(_, id)| *id).collect();
+        // Before any id is written: an empty mount point must not become a new directory.
         for (index, _) in ids.iter().filter(|(_, id)| id.is_none()) {
             known.refuse_lost(&self.dirs[*index].path, &found)?;
         }
@@ -153,6 +156,8 @@ impl Directories {
             self.ids.push((index, id));
             named.push((path, id));
         }
+        // Last, so that after a crash the list names no directory without its `meta.properties`, which would count as
+        // lost.
         self.is_dir_missing = known.remember(disk, &metadata_dir, &named)?;
         Ok(())
     }
@@ -163,7 +168,7 @@ impl Directories {
         self.ids.iter().filter(|(index, _)| Some(*index) != only_metadata).map(|(_, id)| *id).collect()
     }
 
-    /// Returns the id of the directory for the metadata of the cluster. Must follow [`Directories::identify`].
+    /// Returns the id of the directory for the metadata of the cluster. Must follow [`DataDirectories::identify`].
     pub fn metadata_id(&self) -> Uuid {
         self.ids.iter().find(|(index, _)| *index == self.metadata).map(|(_, id)| *id).unwrap_or_default()
     }
@@ -198,7 +203,7 @@ impl Directories {
         let ids: Vec<Option<Uuid>> = (0..self.dirs.len()).map(id).collect();
         // The directories share the open files that the process may have.
         let max = (open_files_max / self.dirs.len()).max(1);
-        let opened = in_parallel(self.dirs, |Directory { path, fault }| {
+        let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
             let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max);
             match fault.map_or_else(|| dir.last_use(), Err) {
                 Ok(last) => Ok((Arc::new(dir), last.stop)),
@@ -229,6 +234,7 @@ impl Directories {
 fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, StartError> {
     match result {
         Ok(value) => Ok(Ok(value)),
+        // A malformed `meta.properties` is no failed disk: the operator must correct it.
         Err(IdentityError::Io { source, .. }) if source.kind() != io::ErrorKind::InvalidData => Ok(Err(source)),
         Err(error) => Err(error.into()),
     }

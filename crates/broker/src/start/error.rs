@@ -11,7 +11,7 @@ use security::authentication::AuthenticationError;
 use security::encryption::EncryptionError;
 
 use super::bootstrap_decision::FoundingError;
-use super::kafka_replacement::ReplaceError;
+use super::kafka_replacement::KafkaReplacementError;
 use super::meta_properties::IdentityError;
 
 /// The reason why a node did not start. The text says what to do.
@@ -66,7 +66,7 @@ pub enum StartError {
     Identity(#[from] IdentityError),
     /// The node can't continue as the one of Apache Kafka whose directories it has.
     #[error(transparent)]
-    Replace(#[from] ReplaceError),
+    Replace(#[from] KafkaReplacementError),
     /// The settings for the cluster contradict the data directory or the nodes that they name.
     #[error(transparent)]
     Founding(#[from] FoundingError),

@@ -37,7 +37,7 @@ pub enum KafkaRole {
 
 /// The reason why a node can't continue as one of Apache Kafka. Nothing was changed then.
 #[derive(Debug, thiserror::Error)]
-pub enum ReplaceError {
+pub enum KafkaReplacementError {
     /// The directory doesn't belong to a node of Apache Kafka.
     #[error(
         "--replace-kafka: {dir} has no meta.properties with the ids of a node and a cluster: name the directories of the stopped node with \
@@ -106,23 +106,23 @@ pub enum ReplaceError {
 /// Returns the part of the Apache Kafka node that has closed the data directories; `None` if they are Ottla's already. Changes nothing.
 ///
 /// # Errors
-/// [`ReplaceError`] names the reasons for which Ottla can't take over the node of Apache Kafka.
-pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Option<KafkaRole>, ReplaceError> {
+/// [`KafkaReplacementError`] names the reasons for which Ottla can't take over the node of Apache Kafka.
+pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Option<KafkaRole>, KafkaReplacementError> {
     let dir = &config.metadata_dir;
     if meta_properties::is_ours(disk, dir, log_dirs)? {
         return Ok(None);
     }
     let Some(Membership { node, .. }) = meta_properties::membership(disk, dir)? else {
-        return Err(ReplaceError::NoNode { dir: dir.clone() });
+        return Err(KafkaReplacementError::NoNode { dir: dir.clone() });
     };
     let voters = metadata_log(disk, dir)?.voters();
     // Without the feature `kraft.version`, only the settings name the controllers.
     let is_named = config.cluster.named.iter().any(|named| named.id == Some(node));
     let replaced = match (is_named || voters.iter().any(|voter| voter.node == node), config.cluster.roles) {
         (true, Roles { controller: true, .. }) => KafkaRole::Controller,
-        (true, _) => return Err(ReplaceError::StillVotes(node)),
+        (true, _) => return Err(KafkaReplacementError::StillVotes(node)),
         (false, Roles { broker: true, .. }) => KafkaRole::Broker,
-        (false, _) => return Err(ReplaceError::NoVote(node)),
+        (false, _) => return Err(KafkaReplacementError::NoVote(node)),
     };
     if config.cluster.roles.broker {
         log_dirs.iter().try_for_each(|dir| check_logs(disk, dir))?;
@@ -131,26 +131,26 @@ pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Optio
 }
 
 /// Refuses a log directory that Apache Kafka hasn't closed, or that has records which Ottla can't read.
-fn check_logs(disk: &Disk, dir: &Path) -> Result<(), ReplaceError> {
-    let io = |source| ReplaceError::Io { path: dir.to_path_buf(), source };
+fn check_logs(disk: &Disk, dir: &Path) -> Result<(), KafkaReplacementError> {
+    let io = |source| KafkaReplacementError::Io { path: dir.to_path_buf(), source };
     // A disk that was added just now is empty.
     if meta_properties::stored_id(disk, dir)?.is_none() {
         return Ok(());
     }
     if storage::last_use(disk, dir).map_err(io)?.stop != LastStop::Clean {
-        return Err(ReplaceError::NotStopped { dir: dir.to_path_buf() });
+        return Err(KafkaReplacementError::NotStopped { dir: dir.to_path_buf() });
     }
     match storage::find_old_format(disk, dir).map_err(io)? {
-        Some(log) => Err(ReplaceError::OldFormat { log: dir.join(log) }),
+        Some(log) => Err(KafkaReplacementError::OldFormat { log: dir.join(log) }),
         None => Ok(()),
     }
 }
 
 /// Opens the metadata log in `dir` for reading; an empty one if there is none.
-fn metadata_log(disk: &Disk, dir: &Path) -> Result<MetadataLogReader, ReplaceError> {
+fn metadata_log(disk: &Disk, dir: &Path) -> Result<MetadataLogReader, KafkaReplacementError> {
     match MetadataLogReader::open(disk, dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(MetadataLogReader::default()),
-        log => log.map_err(|source| ReplaceError::Io { path: dir.join(METADATA_LOG_DIR), source }),
+        log => log.map_err(|source| KafkaReplacementError::Io { path: dir.join(METADATA_LOG_DIR), source }),
     }
 }
 
@@ -159,12 +159,12 @@ fn metadata_log(disk: &Disk, dir: &Path) -> Result<MetadataLogReader, ReplaceErr
 ///
 /// # Errors
 /// The metadata are damaged, or use something that Ottla lacks.
-pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) -> Result<(), ReplaceError> {
+pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) -> Result<(), KafkaReplacementError> {
     let dir = &config.metadata_dir;
     let Some((membership, directory)) =
         meta_properties::membership(disk, dir)?.zip(meta_properties::stored_id(disk, dir)?)
     else {
-        return Err(ReplaceError::NoNode { dir: dir.clone() });
+        return Err(KafkaReplacementError::NoNode { dir: dir.clone() });
     };
     let image = read_metadata(disk, dir, &membership)?;
     if let Some(error) = ClusterError::of_acls(&image, &config.authorization) {
@@ -179,23 +179,27 @@ pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) 
         return Err(error.into());
     }
     let vote = dir.join(METADATA_LOG_DIR).join(meta_properties::VOTE);
+    // Kafka's controllers may have begun an epoch that has no record here. It must not be used twice.
     let epoch = image.end().epoch.max(voted_epoch(disk, &vote));
     tracing::info!(
         end = image.end().offset.0,
         epoch = epoch.0,
         "continuing the metadata log of Apache Kafka's controllers"
     );
+    // Before the quorum exists: a start that finds both takes the quorum for outdated.
     match disk.remove_file(&vote) {
-        Err(source) if source.kind() != io::ErrorKind::NotFound => return Err(ReplaceError::Io { path: vote, source }),
+        Err(source) if source.kind() != io::ErrorKind::NotFound => {
+            return Err(KafkaReplacementError::Io { path: vote, source });
+        }
         _ => {}
     }
     Ok(Quorum::continue_log(&disk.private(), &dir.join(meta_properties::METADATA), options, directory, (image, epoch))?)
 }
 
 /// Adds up the metadata log that Apache Kafka's controller has left in `dir`.
-fn read_metadata(disk: &Disk, dir: &Path, membership: &Membership) -> Result<Image, ReplaceError> {
+fn read_metadata(disk: &Disk, dir: &Path, membership: &Membership) -> Result<Image, KafkaReplacementError> {
     let log = metadata_log(disk, dir)?;
-    let io = |source| ReplaceError::Io { path: dir.join(METADATA_LOG_DIR), source };
+    let io = |source| KafkaReplacementError::Io { path: dir.join(METADATA_LOG_DIR), source };
     let checkpoint = log.newest_checkpoint();
     let mut stored = None;
     if let Some(checkpoint) = &checkpoint {
@@ -215,7 +219,7 @@ fn read_metadata(disk: &Disk, dir: &Path, membership: &Membership) -> Result<Ima
     }
     let stored = stored.as_ref().map(|(end, bytes)| (*end, &bytes[..]));
     replay(membership.cluster, stored, &bytes)
-        .map_err(|source| ReplaceError::Metadata { dir: dir.join(METADATA_LOG_DIR), source })
+        .map_err(|source| KafkaReplacementError::Metadata { dir: dir.join(METADATA_LOG_DIR), source })
 }
 
 /// Returns the epoch in the vote of a controller of Apache Kafka; 0 without one. It may be newer than the log.

@@ -148,6 +148,7 @@ const FOLLOWER: &str = ".ottla-follower";
 pub fn refuse_foreign(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     let exists = |name: &Path| disk.exists(&dir.join(name)).map_err(|source| io_error(dir, source));
     if exists(METADATA.as_ref())? {
+        // Ottla removed this file when it took over, so only a controller of Apache Kafka can have written it.
         let has_voted = exists(&Path::new(METADATA_LOG_DIR).join(VOTE))?;
         return if has_voted { Err(IdentityError::Outdated { dir: dir.to_path_buf() }) } else { Ok(true) };
     }

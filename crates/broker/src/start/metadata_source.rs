@@ -15,7 +15,7 @@ use observer::{Address, Observer};
 use partitions::internal_topics::InternalTopic;
 use record::Uuid;
 
-use super::directories::Directories;
+use super::directories::DataDirectories;
 use super::discovery::cluster_search::{ClusterPlacement, open_quorum};
 use super::error::StartError;
 use super::meta_properties;
@@ -58,26 +58,28 @@ pub struct JoinedCluster {
 /// Opens the source of the cluster metadata, and marks the data directories as those of the node.
 pub fn open(
     (disk, config, rng, clock): (&Disk, &Config, &Rng, &Clock),
-    beginning: &ClusterPlacement,
-    directories: &mut Directories,
+    placement: &ClusterPlacement,
+    directories: &mut DataDirectories,
     addresses: &[SocketAddr],
 ) -> Result<JoinedCluster, StartError> {
-    if let Some(cluster) = beginning.cluster.filter(|_| beginning.only_follows) {
+    if let Some(cluster) = placement.cluster.filter(|_| placement.only_follows) {
+        // Before `meta.properties`: after a crash, that file alone would look like the directory of a Kafka broker.
         meta_properties::begin_to_follow(disk, &config.metadata_dir)?;
-        directories.identify(disk, (beginning.node, cluster), beginning.directory, rng)?;
-        let controllers = beginning.controllers.iter();
+        directories.identify(disk, (placement.node, cluster), placement.directory, rng)?;
+        let controllers = placement.controllers.iter();
         let controllers =
             controllers.map(|controller| Address { host: controller.host.as_str().into(), port: controller.port });
         let source = MetadataSource::Elsewhere(Box::new(Observer::new(cluster, controllers.collect())));
         return Ok(JoinedCluster { cluster, directory: directories.metadata_id(), source });
     }
     let endpoints = endpoints_for_nodes(config, addresses);
-    let (quorum, cluster) = open_quorum((disk, config, rng), beginning, directories, voter_endpoints(&endpoints))?;
+    let (quorum, cluster) = open_quorum((disk, config, rng), placement, directories, voter_endpoints(&endpoints))?;
     let options = controller_options(config);
     let (own, now) = (quorum.member(), Now { monotonic: clock.monotonic(), unix_ms: clock.now_ms() });
     let directory = own.directory;
     let controller =
         Controller::open(&disk.private(), &config.metadata_dir, quorum, config.broker_id(), &options, now)?;
+    // Before any request is served: a node that ignored the stored ACLs would let everybody in.
     if let Some(error) = ClusterError::of_acls(&controller.quorum().image(), &config.authorization) {
         return Err(StartError::Cluster(error));
     }

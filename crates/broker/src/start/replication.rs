@@ -24,7 +24,7 @@ const REQUESTS_MAX: usize = 8;
 /// The largest number of requests without a response to one coordinator or leader of transactions.
 const TRANSACTION_REQUESTS_MAX: usize = 1024;
 
-/// Returns the way to other brokers for one `purpose`, which is in the client id of its connections. `protection` is that of connections
+/// Returns the route to other brokers for one `purpose`, which is in the client id of its connections. `protection` is that of connections
 /// between brokers.
 fn route(config: &Config, protection: &Protection, published: &Arc<ArcSwap<View>>, purpose: &str) -> BrokerRoute {
     let link = link_options(config, protection.clone(), format!("ottla-{purpose}-{}", config.node_id));
@@ -51,27 +51,27 @@ fn link_options(config: &Config, protection: Protection, client_id: String) -> L
     LinkOptions { connect, greeting: None, backoff, requests_max: REQUESTS_MAX }
 }
 
-/// The ways of this node to other brokers.
-pub struct Routes {
-    /// The way of its transaction coordinators.
+/// The routes from this node to other brokers.
+pub struct BrokerRoutes {
+    /// The route of its transaction coordinators.
     pub to_coordinators: BrokerRoute,
-    /// The way of its scrubber.
+    /// The route of its scrubber.
     pub to_replicas: BrokerRoute,
-    /// The way of its audit log.
+    /// The route of its audit log.
     pub to_audit_topic: BrokerRoute,
 }
 
-/// Returns the parts of the node that replicate its partitions, and its ways to other brokers. `protection` is that of connections between brokers.
+/// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that of connections between brokers.
 pub fn replication_parts(
     config: &Config,
     protection: &Protection,
     published: &Arc<ArcSwap<View>>,
     trash: &Trash,
     metrics: &Arc<Metrics>,
-) -> (ReplicationParts, Routes) {
+) -> (ReplicationParts, BrokerRoutes) {
     let (settings, throttles) = (config.replication.clone(), Arc::new(ReplicationThrottles::default()));
     let link = link_options(config, protection.clone(), format!("ottla-follower-{}", config.node_id));
-    let surroundings = FetcherContext {
+    let context = FetcherContext {
         published: Arc::clone(published),
         listener: config.cluster.listener_between_brokers.clone(),
         link,
@@ -84,12 +84,12 @@ pub fn replication_parts(
         },
     };
     let parts = ReplicationParts {
-        followers: ReplicaFetchers::new(surroundings),
+        followers: ReplicaFetchers::new(context),
         alterations: IsrChangeQueue::default(),
         throttles,
         rates: config.replication.rates,
     };
     let [to_coordinators, to_replicas, to_audit_topic] =
         ["transactions", "scrubber", "audit"].map(|purpose| route(config, protection, published, purpose));
-    (parts, Routes { to_coordinators, to_replicas, to_audit_topic })
+    (parts, BrokerRoutes { to_coordinators, to_replicas, to_audit_topic })
 }

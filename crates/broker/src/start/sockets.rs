@@ -10,20 +10,20 @@ use super::error::StartError;
 
 /// The listening sockets of a node. No connection is accepted yet.
 #[derive(Debug, Default)]
-pub struct Sockets {
+pub struct ListeningSockets {
     /// The sockets, in the order of `config.listeners`.
     pub listeners: Vec<net::Listener>,
     /// The address of each socket, with the port that the system chose for port 0.
     pub addresses: Vec<SocketAddr>,
 }
 
-impl Sockets {
+impl ListeningSockets {
     /// Opens the listeners for clients, and those for controllers, which become the last ones of `config.listeners`.
     ///
     /// A single broker opens its listener for controllers only for its own machine, because Kafka's `server.properties` has one on all
     /// interfaces. It also starts without, if the port is taken.
-    pub fn open(config: &mut Config) -> Result<Sockets, StartError> {
-        let mut sockets = Sockets::default();
+    pub fn open(config: &mut Config) -> Result<ListeningSockets, StartError> {
+        let mut sockets = ListeningSockets::default();
         for listener in &config.listeners {
             sockets.bind(resolve(&listener.bind)?)?;
         }
@@ -83,7 +83,7 @@ mod tests {
             );
             let file = Some(("server.properties".to_owned(), text));
             let mut config = Config::load(&Sources { file, ..Sources::default() }).unwrap().config;
-            Sockets::open(&mut config).unwrap().addresses[1].ip()
+            ListeningSockets::open(&mut config).unwrap().addresses[1].ip()
         };
         assert!(address("localhost").is_loopback());
         assert!(address("other.example").is_unspecified());

@@ -29,7 +29,7 @@ use security::authentication::ScramUser;
 use tokio::sync::watch;
 
 use super::coordinators::{StartedCoordinators, start_coordinators};
-use super::directories::Directories;
+use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
 use crate::monitoring::MonitoredNode;
@@ -46,28 +46,28 @@ pub struct ThreadParts {
     /// The registration of the node's broker.
     pub registration: RegisterBroker,
     /// The data directories of the node, which are not open yet.
-    pub directories: Directories,
+    pub directories: DataDirectories,
     /// The view of the cluster that request handlers read.
     pub published: Arc<ArcSwap<View>>,
     /// The parts that replicate partitions.
     pub replication: ReplicationParts,
-    /// The way of transaction coordinators to other brokers.
+    /// The route of transaction coordinators to other brokers.
     pub route: BrokerRoute,
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
 pub struct StartedThreads {
     /// The source of the cluster metadata.
-    pub source: RunningSource,
+    pub source: RunningMetadataSource,
     /// The thread that hosts partitions.
     pub hosting: HostingThread,
     /// The coordinators of groups and transactions, with their threads.
     pub coordinators: StartedCoordinators,
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
-    /// The channel to the thread for periodic tasks of each log directory. [`crate::log_threads`] starts those threads.
+    /// The channel to the thread for periodic tasks of each log directory. [`LogMaintenanceThreads`](crate::threads::log_maintenance::LogMaintenanceThreads) starts those threads.
     pub signals: Vec<(SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
-    /// The things with which the broker keeps itself registered once there are other nodes.
+    /// The lifecycle that keeps the broker registered once there are other nodes.
     pub lifecycle: BrokerLifecycle,
     /// The handle to the connections between nodes, of which none is open yet.
     pub peers: Peers,
@@ -77,15 +77,15 @@ pub struct StartedThreads {
     pub logs_open: Arc<LogsOpen>,
 }
 
-/// The running source of the cluster metadata: the thread of this node's controller, or the follower of controllers on other nodes.
-pub struct RunningSource {
+/// The running source of the cluster metadata: the thread of this node's controller, or the fetcher from controllers on other nodes.
+pub struct RunningMetadataSource {
     /// The handle that sends orders to the threads.
     pub control: Control,
     /// The thread that changes the cluster metadata; `None` if this node has no controller.
     pub thread: Option<ControllerThread>,
     /// The readable metadata log, which is empty without a controller.
     pub metadata_log: MetadataLogReader,
-    /// The follower, which begins once the thread `peers` runs; `None` if this node has a controller.
+    /// The fetcher of the metadata log, which begins once the thread `peers` runs; `None` if this node has a controller.
     pub follower: Option<MetadataFetcher>,
 }
 
@@ -108,6 +108,7 @@ pub fn start_threads(
     };
     let origin = NodeOrigin::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
+    // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
     let (registration, doubts) =
         (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
@@ -120,7 +121,7 @@ pub fn start_threads(
     let peers = Peers::new(config.node_id, joined.cluster, connecting, &config.cluster.times, quorum.clone());
     let (logs_open, inbox) = (Arc::new(LogsOpen::default()), HostingInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
-    let following = MetadataApplier {
+    let applier = MetadataApplier {
         hosting,
         integrity,
         published,
@@ -138,7 +139,7 @@ pub fn start_threads(
     let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
     let lifecycle =
         BrokerLifecycle { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
-    let parts = SourceParts {
+    let parts = MetadataSourceContext {
         peers: &peers,
         origin,
         log_dirs: &log_dirs,
@@ -151,12 +152,12 @@ pub fn start_threads(
     };
     let source = start_source(joined, parts, registration, &inbox)?;
     peers.set_control(source.control.clone());
-    let hosting = HostingThread::start(following, inbox).map_err(StartError::Threads)?;
+    let hosting = HostingThread::start(applier, inbox).map_err(StartError::Threads)?;
     Ok(StartedThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
 }
 
 /// The parts of a node that the source of the cluster metadata uses.
-struct SourceParts<'p> {
+struct MetadataSourceContext<'p> {
     peers: &'p Peers,
     origin: NodeOrigin,
     log_dirs: &'p Arc<LogDirs>,
@@ -172,15 +173,24 @@ struct SourceParts<'p> {
 }
 
 /// Starts the source of the cluster metadata, which sends them to the thread `hosting`. A node that decides alone registers its broker
-/// before. A follower begins later.
+/// before. A metadata fetcher begins later.
 fn start_source(
     joined: JoinedCluster,
-    parts: SourceParts<'_>,
+    parts: MetadataSourceContext<'_>,
     registration: RegisterBroker,
     hosting: &HostingInbox,
-) -> Result<RunningSource, StartError> {
-    let SourceParts { peers, origin, log_dirs, logs_open, metrics, state, has_broker, first_users, authorization } =
-        parts;
+) -> Result<RunningMetadataSource, StartError> {
+    let MetadataSourceContext {
+        peers,
+        origin,
+        log_dirs,
+        logs_open,
+        metrics,
+        state,
+        has_broker,
+        first_users,
+        authorization,
+    } = parts;
     let (controller, own, end_points) = match joined.source {
         MetadataSource::Controller { controller, own, endpoints } => (*controller, own, endpoints),
         MetadataSource::Elsewhere(observer) => {
@@ -191,7 +201,7 @@ fn start_source(
                 hosting: hosting.clone(),
                 state,
             };
-            return Ok(RunningSource {
+            return Ok(RunningMetadataSource {
                 control: Control::without_controller(hosting.clone()),
                 thread: None,
                 metadata_log: MetadataLogReader::default(),
@@ -209,7 +219,7 @@ fn start_source(
     });
     peers.set_own(own, origin);
     let (outgoing, leaving, metadata_log) = (peers.clone(), peers.clone(), controller.log());
-    let mut decisions = ControllerDriver {
+    let mut driver = ControllerDriver {
         controller,
         logs_open: Arc::clone(logs_open),
         broker: registration.id,
@@ -220,18 +230,19 @@ fn start_source(
         outgoing: Box::new(move |messages| outgoing.send(messages)),
         leave: Box::new(move |reason| leaving.report(ClusterError::MetadataLog(reason))),
     };
-    decisions.publish_state();
-    if decisions.state.borrow().is_alone() {
+    driver.publish_state();
+    // A sole voter commits without the network, so the first image has the registration that lets the logs open.
+    if driver.state.borrow().is_alone() {
         if has_broker {
-            decisions.register(registration)?
+            driver.register(registration)?
         } else {
-            decisions.begin_sessions()?
+            driver.begin_sessions()?
         }
-        decisions.add_users(first_users)?;
+        driver.add_users(first_users)?;
     }
-    decisions.send_image(hosting);
-    let (control, thread) = ControllerThread::start(decisions, hosting.clone()).map_err(StartError::Threads)?;
-    Ok(RunningSource { control, thread: Some(thread), metadata_log, follower: None })
+    driver.send_image(hosting);
+    let (control, thread) = ControllerThread::start(driver, hosting.clone()).map_err(StartError::Threads)?;
+    Ok(RunningMetadataSource { control, thread: Some(thread), metadata_log, follower: None })
 }
 
 /// Returns the times of the broker's heartbeats and registrations.
@@ -249,7 +260,7 @@ pub fn timing(config: &Config) -> Timing {
 fn hosting(
     disk: &Disk,
     config: &Config,
-    directories: Directories,
+    directories: DataDirectories,
     observed: &MonitoredNode,
     (trash, replication): (&Trash, ReplicationParts),
 ) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaIntegrity), StartError> {

@@ -60,7 +60,7 @@ impl UnstartedAuditLog {
         Ok(UnstartedAuditLog { log, file, topic })
     }
 
-    /// Starts the thread that writes to the topic of the audit log, if there is one. `route` is its way to other brokers.
+    /// Starts the thread that writes to the topic of the audit log, if there is one. `route` leads to other brokers.
     pub fn start(self, node: &Arc<Node>, route: BrokerRoute) -> io::Result<AuditThreads> {
         let topic = self.topic.map(|(name, lines)| AuditTopicThread::start(node, name, lines, route)).transpose()?;
         Ok(AuditThreads { file: self.file, topic })

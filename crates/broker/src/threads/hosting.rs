@@ -52,7 +52,7 @@ pub struct MetadataApplier {
 /// The result of opening the logs of the node: a text that tells operators which failures acknowledged records survive.
 pub type OpenedLogs = Result<String, DuplicateLogError>;
 
-/// The running thread `hosting`. It is used to stop the thread.
+/// The running thread `hosting`, as a handle to stop it.
 pub struct HostingThread {
     inbox: HostingInbox,
     opened: mpsc::Receiver<OpenedLogs>,
@@ -61,13 +61,13 @@ pub struct HostingThread {
 
 impl HostingThread {
     /// Starts the thread, which takes its orders from `inbox`.
-    pub fn start(following: MetadataApplier, inbox: HostingInbox) -> std::io::Result<HostingThread> {
+    pub fn start(applier: MetadataApplier, inbox: HostingInbox) -> std::io::Result<HostingThread> {
         let received = inbox.receiver();
         let (report, opened) = mpsc::channel(1);
         let thread = thread::Builder::new().name("hosting".to_owned()).spawn(move || {
             let _guard =
-                ThreadEndGuard { metrics: Arc::clone(&following.metrics), flag: |metrics| &metrics.control_ended };
-            following.run(&received, &report);
+                ThreadEndGuard { metrics: Arc::clone(&applier.metrics), flag: |metrics| &metrics.control_ended };
+            applier.run(&received, &report);
         })?;
         Ok(HostingThread { inbox, opened, thread })
     }
@@ -107,6 +107,7 @@ impl MetadataApplier {
             if self.logs_open.is_open() {
                 deleted.clear();
             }
+            // After the image, so that a client can use at once what its answer reports.
             for (answered, answer) in answers {
                 // Fails when the client has closed its connection.
                 let _ = answered.send(answer);
@@ -118,6 +119,7 @@ impl MetadataApplier {
             if opens_offline {
                 self.open_offline();
             }
+            // Last, because orders that came before the stop are merged with it.
             if stops {
                 break;
             }
@@ -176,6 +178,7 @@ impl MetadataApplier {
                 let _ = tasks.try_send(TasksSignal::SettingsChanged);
             }
         }
+        // Before the new logs open: a topic that was created again uses the directory names of the deleted one.
         self.hosting.retire(&view, &image, self.clock.monotonic());
         let opened = self.hosting.open(&view, &image);
         let next = view.next(Arc::clone(&image), opened);

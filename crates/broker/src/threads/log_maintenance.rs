@@ -14,14 +14,14 @@ use partitions::replication_throttle::Throttle;
 use storage::LogDir;
 
 /// The running threads that work on logs beside requests.
-pub struct LogThreads {
+pub struct LogMaintenanceThreads {
     tasks: Vec<TasksThread>,
     cleaner: CleanerThreads,
     scrubber: ScrubberThread,
 }
 
-impl LogThreads {
-    /// Starts the threads. `channels` has the two ends of the channel to the periodic tasks of each log directory. `route` is the way to
+impl LogMaintenanceThreads {
+    /// Starts the threads. `channels` has the two ends of the channel to the periodic tasks of each log directory. `route` leads to
     /// other brokers, which may have what a disk of this one has lost.
     ///
     /// # Errors
@@ -30,9 +30,9 @@ impl LogThreads {
         node: &Node,
         channels: impl Iterator<Item = (SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
         route: BrokerRoute,
-    ) -> io::Result<LogThreads> {
+    ) -> io::Result<LogMaintenanceThreads> {
         let (tasks, cleaner) = (tasks_threads(node, channels)?, cleaner_threads(node)?);
-        Ok(LogThreads { tasks, cleaner, scrubber: scrubber_thread(node, route)? })
+        Ok(LogMaintenanceThreads { tasks, cleaner, scrubber: scrubber_thread(node, route)? })
     }
 
     /// Ends the threads. Must be called before the logs are closed.

@@ -81,15 +81,15 @@ pub struct ControllerDriver {
 /// Sends messages to the controllers of other nodes. Must not block.
 pub type SendToController = Box<dyn Fn(Vec<quorum::Message>) + Send>;
 
-/// The running thread `controller`. It is used to stop the thread.
+/// The running thread `controller`, as a handle to stop it.
 pub struct ControllerThread {
     orders: SyncSender<ControllerOrder>,
     thread: JoinHandle<()>,
 }
 
-/// The thread's way to those who wait for answers.
+/// The loop of the thread `controller`, with the requests that wait for answers.
 struct ControllerLoop {
-    decisions: ControllerDriver,
+    driver: ControllerDriver,
     hosting: HostingInbox,
     waiting: HashMap<Ticket, ControllerReply>,
     next_ticket: u64,
@@ -101,29 +101,21 @@ struct ControllerLoop {
 
 impl ControllerThread {
     /// Starts the thread. New states of the metadata and the answers go to the thread `hosting`.
-    pub fn start(decisions: ControllerDriver, hosting: HostingInbox) -> std::io::Result<(Control, ControllerThread)> {
+    pub fn start(driver: ControllerDriver, hosting: HostingInbox) -> std::io::Result<(Control, ControllerThread)> {
         let (orders, received) = mpsc::sync_channel(QUEUED_MAX);
-        let probe_targets = watch::Sender::new(decisions.controller.probe_targets());
+        let probe_targets = watch::Sender::new(driver.controller.probe_targets());
         let control = Control {
-            decisions: Some(orders.clone()),
+            to_controller: Some(orders.clone()),
             client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
             probe_targets: probe_targets.subscribe(),
             hosting: hosting.clone(),
         };
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
-                ThreadEndGuard { metrics: Arc::clone(&decisions.metrics), flag: |metrics| &metrics.control_ended };
+                ThreadEndGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket) = (HashMap::new(), 0);
-            ControllerLoop {
-                decisions,
-                hosting,
-                waiting,
-                next_ticket,
-                probe_targets,
-                has_more: false,
-                has_failed: false,
-            }
-            .run(&received);
+            ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, has_more: false, has_failed: false }
+                .run(&received);
         })?;
         Ok((control, ControllerThread { orders, thread }))
     }
@@ -175,6 +167,7 @@ impl ControllerDriver {
         let Reply::RegisterBroker(BrokerEpoch(epoch)) = reply else {
             unreachable!("the reply does not match the request: {reply:?}")
         };
+        // A broker registers as fenced (KIP-631), and a single node sends no heartbeat that would unfence it.
         self.decide(Intent::UnfenceBroker(UnfenceBroker { id, epoch })).map(drop)
     }
 
@@ -229,14 +222,16 @@ impl ControllerLoop {
         while let Some(first) = self.next(orders) {
             // The results of most probes change nothing, so they can wait for the next tick.
             let mut needs_work = first.is_none();
+            // Bounded, so that a steady stream of orders can't keep the controller from its work.
             for order in first.into_iter().chain(orders.try_iter().take(QUEUED_MAX)) {
                 needs_work |= !matches!(order, ControllerOrder::Probed(_, Probe::Answered));
                 if self.take(order).is_break() {
+                    // All requests that came before the stop are still decided.
                     return self.work(usize::MAX);
                 }
             }
-            let now = self.decisions.now();
-            if self.decisions.controller.pass_time(now) || needs_work {
+            let now = self.driver.now();
+            if self.driver.controller.pass_time(now) || needs_work {
                 self.work(0);
             }
             if self.has_more {
@@ -251,10 +246,10 @@ impl ControllerLoop {
         if self.has_more {
             return Some(None);
         }
-        let Some(due_at) = self.decisions.controller.due_at().filter(|_| !self.has_failed) else {
+        let Some(due_at) = self.driver.controller.due_at().filter(|_| !self.has_failed) else {
             return orders.recv().ok().map(Some);
         };
-        match orders.recv_timeout(due_at.saturating_sub(self.decisions.clock.monotonic())) {
+        match orders.recv_timeout(due_at.saturating_sub(self.driver.clock.monotonic())) {
             Ok(order) => Some(Some(order)),
             Err(RecvTimeoutError::Disconnected) => None,
             Err(RecvTimeoutError::Timeout) => Some(None),
@@ -262,7 +257,7 @@ impl ControllerLoop {
     }
 
     fn take(&mut self, order: ControllerOrder) -> ControlFlow<()> {
-        let now = self.decisions.now();
+        let now = self.driver.now();
         match order {
             ControllerOrder::Request { request, answered } => self.request(request, answered),
             ControllerOrder::AllocateProducerIds { answered } => {
@@ -270,14 +265,14 @@ impl ControllerLoop {
                 self.request(Request::Change(intent), answered);
             }
             ControllerOrder::Received(message) => {
-                if let Err(error) = self.decisions.controller.receive(*message, now) {
+                if let Err(error) = self.driver.controller.receive(*message, now) {
                     tracing::debug!(%error, "refused a message from another controller");
                 }
             }
             ControllerOrder::Delivery(report) => self.report(report),
-            ControllerOrder::Probed(node, probe) => self.decisions.controller.probed(node, probe, now),
-            ControllerOrder::Greeted => self.decisions.controller.quorum_mut().send_heartbeats(),
-            ControllerOrder::Met(roster) => self.decisions.controller.quorum_mut().meet(&roster),
+            ControllerOrder::Probed(node, probe) => self.driver.controller.probed(node, probe, now),
+            ControllerOrder::Greeted => self.driver.controller.quorum_mut().send_heartbeats(),
+            ControllerOrder::Met(roster) => self.driver.controller.quorum_mut().meet(&roster),
             ControllerOrder::Resign => self.resign(),
             ControllerOrder::Stop => return ControlFlow::Break(()),
         }
@@ -285,15 +280,16 @@ impl ControllerLoop {
     }
 
     fn resign(&mut self) {
-        let quorum = self.decisions.controller.quorum_mut();
-        let others = quorum.status().voters.into_iter().filter(|voter| voter.member.node != self.decisions.broker);
+        let quorum = self.driver.controller.quorum_mut();
+        let others = quorum.status().voters.into_iter().filter(|voter| voter.member.node != self.driver.broker);
+        // The voter with the longest log has the least to catch up on before it can lead.
         if let Some(next) = others.max_by_key(|voter| voter.log_end) {
             quorum.transfer_leader(next.member.node);
         }
     }
 
     fn report(&mut self, DeliveryReport { to, is_snapshot, has_arrived }: DeliveryReport) {
-        let quorum = self.decisions.controller.quorum_mut();
+        let quorum = self.driver.controller.quorum_mut();
         if is_snapshot {
             quorum.report_snapshot(to, has_arrived);
         } else if !has_arrived {
@@ -309,7 +305,7 @@ impl ControllerLoop {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.waiting.insert(ticket, answered);
-        self.decisions.controller.request(ticket, request);
+        self.driver.controller.request(ticket, request);
     }
 
     fn check(&self, request: &Request) -> Result<(), ControlError> {
@@ -323,16 +319,16 @@ impl ControllerLoop {
         // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they free space.
         // With other brokers, these may have room.
         let makes_logs = matches!(request, Request::Change(Intent::CreateTopics(_) | Intent::CreatePartitions(_)));
-        let is_own = |broker: &Arc<Broker>| broker.id == self.decisions.broker;
-        if makes_logs && self.decisions.controller.quorum().image().brokers().all(is_own) {
-            self.decisions.dirs.check_new_logs()?;
+        let is_own = |broker: &Arc<Broker>| broker.id == self.driver.broker;
+        if makes_logs && self.driver.controller.quorum().image().brokers().all(is_own) {
+            self.driver.dirs.check_new_logs()?;
         }
         Ok(())
     }
 
     fn producer_ids_intent(&self) -> Intent {
-        let broker = self.decisions.broker;
-        let broker_epoch = self.decisions.controller.quorum().image().broker(broker).map_or(0, |broker| broker.epoch);
+        let broker = self.driver.broker;
+        let broker_epoch = self.driver.controller.quorum().image().broker(broker).map_or(0, |broker| broker.epoch);
         Intent::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
     }
 
@@ -341,13 +337,13 @@ impl ControllerLoop {
         if self.has_failed {
             return;
         }
-        let now = self.decisions.now();
-        match self.decisions.controller.work_briefly(now, decisions_max) {
+        let now = self.driver.now();
+        match self.driver.controller.work_briefly(now, decisions_max) {
             Ok(effects) => self.carry_out(effects),
             Err(error) => {
                 let reason = text(&error);
                 self.has_failed = true;
-                self.decisions.metrics.metadata_failed.store(true, Ordering::Relaxed);
+                self.driver.metrics.metadata_failed.store(true, Ordering::Relaxed);
                 tracing::error!(
                     reason,
                     "the metadata log failed; topics and configs cannot be changed until the broker is restarted"
@@ -355,6 +351,7 @@ impl ControllerLoop {
                 let failed = |(_, answered)| (answered, Err(ControlError::Failed(reason.clone())));
                 let answers = self.waiting.drain().map(failed).collect();
                 self.answer(answers);
+                // A single node serves on: without other nodes, its metadata can't become outdated.
                 if self.has_other_nodes() {
                     self.leave(reason);
                 }
@@ -364,7 +361,7 @@ impl ControllerLoop {
 
     /// Stops this node. It would never learn of another change, and clients would take it for the leader of partitions that others lead.
     fn leave(&self, reason: String) {
-        self.decisions.state.send_if_modified(|state| {
+        self.driver.state.send_if_modified(|state| {
             // Another controller decides soon, but this node won't hear which one.
             let was_active = state.is_active;
             if was_active {
@@ -373,24 +370,24 @@ impl ControllerLoop {
             }
             was_active
         });
-        (self.decisions.leave)(reason);
+        (self.driver.leave)(reason);
     }
 
     fn has_other_nodes(&self) -> bool {
-        let (quorum, own) = (self.decisions.controller.quorum(), self.decisions.broker);
+        let (quorum, own) = (self.driver.controller.quorum(), self.driver.broker);
         quorum.status().voters.len() > 1 || quorum.image().brokers().any(|broker| broker.id != own)
     }
 
     fn carry_out(&mut self, effects: Effects) {
         self.has_more = effects.has_more;
-        self.decisions.publish_state();
-        let targets = self.decisions.controller.probe_targets();
+        self.driver.publish_state();
+        let targets = self.driver.controller.probe_targets();
         if *self.probe_targets.borrow() != targets {
             self.probe_targets.send_replace(targets);
         }
-        self.decisions.metrics.unclean_elections.fetch_add(effects.unclean_elections, Ordering::Relaxed);
+        self.driver.metrics.unclean_elections.fetch_add(effects.unclean_elections, Ordering::Relaxed);
         if !effects.messages.is_empty() {
-            (self.decisions.outgoing)(effects.messages);
+            (self.driver.outgoing)(effects.messages);
         }
         let mut answers = Vec::new();
         for (ticket, answer) in effects.answers {
@@ -403,8 +400,9 @@ impl ControllerLoop {
                 let _ = answered.send(answer);
             }
         }
+        // The image goes first, or the thread `hosting` could send the answers before it is in force.
         if effects.image.is_some() {
-            self.decisions.send_image(&self.hosting);
+            self.driver.send_image(&self.hosting);
         }
         self.answer(answers);
     }

@@ -63,6 +63,7 @@ impl ControlError {
             ControlError::Refused(refusal) => refusal_code(refusal),
             ControlError::Failed(_) | ControlError::DiskFull => ErrorCode::KAFKA_STORAGE_ERROR,
             ControlError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
+            // Kafka's clients retry after this code.
             ControlError::NotController | ControlError::Busy | ControlError::Stopping => ErrorCode::NOT_CONTROLLER,
         }
     }

@@ -81,6 +81,7 @@ impl Drop for HostingReceiver {
         let mut waiting = self.0.lock();
         waiting.is_closed = true;
         let dropped = waiting.orders.take();
+        // Dropping the orders wakes those who wait for answers, so it happens outside the lock.
         drop(waiting);
         drop(dropped);
     }

@@ -32,6 +32,7 @@ pub fn read(disk: &Disk, dir: &Path, member: Uuid) -> io::Result<Option<Vec<Addr
     let bytes = disk.read(&path(dir))?;
     let text = String::from_utf8_lossy(&bytes);
     let mut lines = text.lines();
+    // An unreadable first line counts as this member's: to wait is safer than to act on outdated metadata.
     let is_of_another = lines.next().and_then(|line| line.parse().ok()).is_some_and(|id: Uuid| id != member);
     Ok((!is_of_another).then(|| lines.filter_map(|line| line.parse().ok()).collect()))
 }

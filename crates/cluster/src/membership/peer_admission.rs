@@ -1,6 +1,6 @@
 //! Decides which other nodes may use a listener, so that a single broker is never open to unknown nodes by mistake.
 //!
-//! Clients aren't concerned: these rules hold only for requests by which a node joins the cluster, follows its metadata, or takes
+//! Clients aren't concerned: admission applies only for requests by which a node joins the cluster, follows its metadata, or takes
 //! part in its decisions.
 
 use std::net::{IpAddr, SocketAddr};
@@ -66,7 +66,7 @@ impl AdmittedPeers {
     }
 }
 
-/// The rules for other nodes at all listeners of this node.
+/// The admission of other nodes at all listeners of this node.
 #[derive(Debug)]
 pub struct PeerAdmission {
     own: OwnAddresses,
@@ -76,7 +76,7 @@ pub struct PeerAdmission {
 }
 
 impl PeerAdmission {
-    /// Creates the rules for the listeners of `config`, which are bound to `addresses`. `names_others` says that the settings name
+    /// Creates the admission for the listeners of `config`, which are bound to `addresses`. `names_others` says that the settings name
     /// another node. `quorum` has the members that this node has stored: after a restart it must let them in before it knows the
     /// metadata, which come from them.
     pub fn new(config: &Config, addresses: &[SocketAddr], names_others: bool, quorum: &Status) -> PeerAdmission {

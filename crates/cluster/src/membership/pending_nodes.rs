@@ -38,6 +38,7 @@ impl PendingNodes {
         quorum: &Status,
         now: Duration,
     ) -> Result<BrokerId, JoinError> {
+        // Held until the node is listed, so that two nodes that join at once get different ids.
         let mut pending = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         pending.retain(|node| now < node.until && image.broker(node.id).is_none());
         let has_broker = |id| image.broker(id).is_some() && !image.is_only_controller(id);
@@ -49,6 +50,7 @@ impl PendingNodes {
         let members: Vec<Member<'_>> =
             brokers.chain(pending.iter().map(|node| node.member(joining))).chain(controllers).collect();
         let id = admit(joining, image.cluster_id(), &members)?;
+        // A node that asks again replaces its earlier entry.
         pending.retain(|node| node.id != id);
         pending.push(PendingNode {
             id,

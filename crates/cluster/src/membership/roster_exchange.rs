@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The time between two calls by a sole voter of the nodes that its settings name.
 const LONG_PAUSE: Duration = Duration::from_secs(5);
 
-/// The facts about this node from its start that it needs to introduce itself.
+/// The directory and the seed nodes with which this node started, which an exchange of rosters needs.
 pub struct NodeOrigin {
     disk: Disk,
     /// The directory for the metadata.
@@ -118,6 +118,7 @@ impl RosterExchange {
                 due.extend(roster_request::worth_asking(&own, &own, &self.listener));
                 due.extend_from_slice(&self.origin.named);
             } else if own.votes_alone() && Instant::now() >= next_look {
+                // A sole voter always has a leader, but may run on an old backup. Only the named nodes can tell.
                 (due, next_look) = (self.origin.named.clone(), Instant::now() + LONG_PAUSE);
             } else {
                 due.clear();
@@ -167,6 +168,7 @@ impl RosterExchange {
         };
         self.errors.send_if_modified(|known| {
             let is_first = known.is_none();
+            // The marker is on disk before anybody sees the error and stops the node.
             if is_first && matches!(error, ClusterError::Outdated(_)) {
                 self.remember(&own, theirs);
             }

@@ -43,6 +43,7 @@ impl Peers {
         let (kind, name) = (client.principal.kind(), client.principal.name());
         let principal =
             DefaultPrincipalData { r#type: kind, name, token_authenticated: client.is_delegated }.to_bytes();
+        // The controller checks ACLs against this address, so an IPv4 client of an IPv6 socket goes as IPv4.
         let address = match client.address.to_canonical() {
             IpAddr::V4(address) => address.octets().to_vec(),
             IpAddr::V6(address) => address.octets().to_vec(),
@@ -59,6 +60,7 @@ impl Peers {
             {
                 match (response.error_code, response.response_data) {
                     (ErrorCode::NONE, Some(data)) => return Ok(data.to_vec()),
+                    // The leader of the quorum has changed. The next round goes to the new one.
                     (ErrorCode::NOT_CONTROLLER, _) => {}
                     (ErrorCode::NONE, None) => return Err(ErrorCode::UNKNOWN_SERVER_ERROR),
                     (error, _) => return Err(error),
@@ -139,6 +141,7 @@ impl Peers {
     ) -> Option<ResponseFrame> {
         let link = self.link_to_active(links, deadline).await?;
         let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
+        // ApiVersions doesn't list Ottla's own APIs.
         match Q::API_KEY.0 > ApiKey::OWN_FROM {
             true => timeout_at(deadline, connection.call_unlisted(request)).await.ok()?.ok(),
             false => timeout_at(deadline, connection.call(request)).await.ok()?.ok(),

@@ -37,7 +37,7 @@ const BYTES_MAX: i32 = 1 << 20;
 /// The time without an active controller after which the operator is warned.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// The things with which a node follows the metadata log.
+/// The fetcher of the metadata log, on a node without a controller.
 pub struct MetadataFetcher {
     /// The state machine that finds the active controller and turns its responses into images.
     pub observer: Observer,
@@ -45,9 +45,9 @@ pub struct MetadataFetcher {
     pub directory: Uuid,
     /// The setting that says whether this node enforces the ACLs of the cluster.
     pub authorization: Authorization,
-    /// The way to the thread that puts new metadata in force.
+    /// The inbox of the thread that puts new metadata in force.
     pub hosting: HostingInbox,
-    /// The state of the quorum for request handlers, which the follower replaces.
+    /// The state of the quorum for request handlers, which the fetcher replaces.
     pub state: watch::Sender<Arc<QuorumState>>,
 }
 
@@ -109,7 +109,7 @@ struct MetadataFetcherTask {
     peers: Peers,
     follower: MetadataFetcher,
     clock: Clock,
-    /// The things with which the broker registers; `None` once the node knows that it can serve in the cluster.
+    /// The lifecycle of the broker; `None` once the node knows that it can serve in the cluster.
     unregistered: Option<BrokerLifecycle>,
     silence: ControllerSilence,
 }
@@ -139,6 +139,7 @@ impl MetadataFetcherTask {
                     self.follower.observer.receive(&Answer::Nothing, self.clock.monotonic())
                 }
             };
+            // After a failure the next request gets a new connection.
             connection = answer.ok().map(|(connection, _)| connection);
             let checked = match result {
                 Ok(progress) => self.carry_out(progress, connection.as_ref()),
@@ -258,6 +259,7 @@ impl MetadataFetcherTask {
         self.publish_state(&image);
         self.follower.hosting.add(|orders| {
             orders.image = Some(image);
+            // Added up, because the thread `hosting` may skip images but must learn of each deletion.
             orders.removed_topics.extend(progress.removed_topics);
         });
         Ok(())

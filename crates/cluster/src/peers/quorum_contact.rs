@@ -53,6 +53,7 @@ impl QuorumContact {
     fn majority_heard(&self, state: &QuorumState, own: BrokerId, now: Duration) -> Option<Duration> {
         let heard = |voter| if voter == own { Some(now) } else { self.heard.get(&voter).copied() };
         let mut times: Vec<Option<Duration>> = voters(state).map(heard).collect();
+        // Newest first: the middle one is then the oldest time within the most recent majority.
         times.sort_unstable_by(|a, b| b.cmp(a));
         times.get(times.len() / 2).copied().flatten()
     }
@@ -64,6 +65,7 @@ impl QuorumContact {
         leader: Option<BrokerId>,
         now: Duration,
     ) -> QuorumHealth {
+        // A sole voter is its own majority, and needs no messages.
         let confirmed = if state.is_alone() { Some(now) } else { self.confirmed };
         let is_recent = |at: Option<Duration>| at.is_some_and(|at| now.saturating_sub(at) < SILENCE_MAX);
         let active = leader.filter(|_| is_recent(confirmed));

@@ -69,6 +69,7 @@ impl RaftTransport {
                 queue.addresses = addresses;
             }
             let is_snapshot = message.is_snapshot();
+            // The thread `controller` calls this, and must not wait for one slow member.
             if queue.messages.try_send(message).is_err() {
                 self.sender.report(DeliveryReport { to, is_snapshot, has_arrived: false });
             }
@@ -110,6 +111,8 @@ async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued:
         }
         let has_arrived = deliver_together(&sender, to, &link, &messages).await;
         let snapshots = messages.iter().filter(|message| message.is_snapshot()).count();
+        // Each snapshot needs a report, or the quorum sends that member nothing more. Other messages need one only if
+        // lost.
         let reports = snapshots.max(usize::from(!has_arrived));
         for _ in 0..reports {
             sender.report(DeliveryReport { to, is_snapshot: snapshots > 0, has_arrived });

@@ -28,6 +28,7 @@ impl Peers {
     /// # Errors
     /// The operating system refuses the thread.
     pub fn start(&self) -> io::Result<()> {
+        // Held to the end: several threads may call this, and `set_lifecycle` must not fall between the steps.
         let mut thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
         if self.0.running.get().is_some() {
             return Ok(());
@@ -54,6 +55,7 @@ impl Peers {
             transport: RaftTransport::new(sender, handle.clone(), options),
             runtime: handle.clone(),
         };
+        // Before the tasks below, which expect it.
         let _ = self.0.running.set(running);
         self.greet_voters();
         self.begin_probes();

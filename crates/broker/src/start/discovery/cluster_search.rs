@@ -1,8 +1,8 @@
 //! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory
-//! belongs to. If that cluster has gone on without the node, it joins again ([`rejoining`](super::rejoin)).
+//! belongs to. If that cluster has gone on without the node, it joins again ([`rejoin`](super::rejoin)).
 //!
-//! [`find`] repeats the decision of [`founding`](crate::start::bootstrap_decision) until the node has a cluster. Meanwhile it answers other nodes
-//! ([`waiting`](super::interim_service)). [`open_quorum`] then makes the result durable, before anything depends on it.
+//! [`find`] repeats the decision of [`bootstrap_decision`](crate::start::bootstrap_decision) until the node has a cluster. Meanwhile it answers other nodes
+//! ([`interim_service`](super::interim_service)). [`open_quorum`] then makes the result durable, before anything depends on it.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -24,11 +24,11 @@ use tokio::time::sleep;
 
 use super::controller_credentials::protection_to_named;
 use super::interim_service::{InterimServer, InterimService};
-use super::peer_requests::JoinAnswer;
+use super::peer_requests::JoinResult;
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{BootstrapFacts, FoundingError, Membership, NodeState, SeedNode, Step, decide};
-use crate::start::directories::Directories;
+use crate::start::directories::DataDirectories;
 use crate::start::error::StartError;
 use crate::start::{kafka_replacement, meta_properties};
 
@@ -135,6 +135,7 @@ pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
     }
     let roster = stored_id.filter(|_| !only_follows && !continues_kafka).and_then(|id| stored_roster(&search, id));
     let knows_others = roster.as_ref().is_some_and(|roster| knows_others(&search, roster));
+    // A single node has nobody to ask, and starts without the network.
     if !knows_others && starting.named.iter().all(|named| named.state == NodeState::Itself) {
         return Ok(match decide(&starting)? {
             Step::Continue(_) if only_follows => {
@@ -162,13 +163,13 @@ pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
         Err(_) if !starting.names_others() => Protection::default(),
         protection => protection?,
     };
-    let asking = SeedQuery { config, own: Arc::new(own), protection, directory: stored_id };
+    let seed_query = SeedQuery { config, own: Arc::new(own), protection, directory: stored_id };
     let found = match stored {
         Some(_) => {
-            let member = runtime.block_on(check_member(&asking, starting, &search, (only_follows, roster)));
+            let member = runtime.block_on(check_member(&seed_query, starting, &search, (only_follows, roster)));
             member.map(|member| ClusterPlacement { only_follows, continues_kafka, ..member })
         }
-        None => runtime.block_on(wait_for_cluster(&asking, starting, search, &encryption)),
+        None => runtime.block_on(wait_for_cluster(&seed_query, starting, search, &encryption)),
     };
     // Doesn't wait for DNS servers that don't answer.
     runtime.shutdown_background();
@@ -206,13 +207,13 @@ fn knows_others(search: &ClusterSearch<'_>, roster: &Roster) -> bool {
 /// The node starts without those that don't answer. With `only_follows`, it leaves the decisions to them. `roster` has
 /// the members that it has stored.
 async fn check_member(
-    asking: &SeedQuery<'_>,
+    seed_query: &SeedQuery<'_>,
     mut starting: BootstrapFacts,
     search: &ClusterSearch<'_>,
     (only_follows, roster): (bool, Option<Roster>),
 ) -> Result<ClusterPlacement, StartError> {
-    let controllers = asking.config.cluster.named.iter().map(|node| address(&node.address)).collect();
-    ask_all(asking, &mut starting, if search.continues_kafka { PATIENCE } else { PATIENCE_OF_MEMBER }).await;
+    let controllers = seed_query.config.cluster.named.iter().map(|node| address(&node.address)).collect();
+    ask_all(seed_query, &mut starting, if search.continues_kafka { PATIENCE } else { PATIENCE_OF_MEMBER }).await;
     if !only_follows {
         starting.check_deciders(search.continues_kafka)?;
     }
@@ -228,7 +229,8 @@ async fn check_member(
     let Some(own) = &roster else { return Ok(member) };
     let endpoints = &endpoints_for_nodes(search.config, search.addresses);
     starting.node_id = Some(membership.node);
-    let is_new = ReturningNode { asking, disk: search.disk, membership, own, endpoints }.find_place(&starting).await?;
+    let is_new =
+        ReturningNode { seed_query, disk: search.disk, membership, own, endpoints }.find_place(&starting).await?;
     // A new member knows no other one yet, and must let them in.
     Ok(ClusterPlacement { names_others: member.names_others || is_new, ..member })
 }
@@ -254,12 +256,12 @@ fn overlook_lost_members(starting: &mut BootstrapFacts, roster: &Roster) {
 
 /// Asks the named nodes until this one may found a cluster or has joined one.
 async fn wait_for_cluster(
-    asking: &SeedQuery<'_>,
+    seed_query: &SeedQuery<'_>,
     mut starting: BootstrapFacts,
     search: ClusterSearch<'_>,
     encryption: &Encryption,
 ) -> Result<ClusterPlacement, StartError> {
-    let (config, clock) = (asking.config, Clock::real());
+    let (config, clock) = (seed_query.config, Clock::real());
     let (endpoints, fetches_metadata) = (endpoints_for_nodes(config, search.addresses), config.fetches_metadata()?);
     let logins = Authentication::open(&AuthenticationSources {
         disk: search.disk,
@@ -271,18 +273,19 @@ async fn wait_for_cluster(
     let waiting = Arc::new(InterimService::new(starting.own_id(), starting.directory, logins, clock.clone()));
     let tls = encryption.listeners.iter().map(|listener| listener.as_ref().map(|listener| Arc::clone(&listener.tls)));
     let listeners = search.listeners.into_iter().zip(tls).map(|(listener, tls)| net::Listener { tls, ..listener });
-    let mut answering = InterimServer::new(Arc::clone(&waiting), listeners.collect());
+    let mut interim_server = InterimServer::new(Arc::clone(&waiting), listeners.collect());
     let (mut pause, mut last_reason, mut refusals) = (FIRST_PAUSE, String::new(), JoinRefusals::default());
     loop {
-        answering.resume().map_err(StartError::Threads)?;
-        ask_all(asking, &mut starting, PATIENCE).await;
+        interim_server.resume().map_err(StartError::Threads)?;
+        ask_all(seed_query, &mut starting, PATIENCE).await;
         let step = decide(&starting)?;
         if matches!(step, Step::Join { .. }) {
             // The cluster connects as soon as it has taken this node, and must reach the member.
-            answering.pause();
+            interim_server.pause();
         }
         let reason = match step {
             Step::Found => {
+                // Nodes that still ask must hear this, or they could agree on a second founder.
                 waiting.expect_founder(Some(starting.directory));
                 return Ok(ClusterPlacement::founder(config, &starting));
             }
@@ -291,16 +294,16 @@ async fn wait_for_cluster(
                 let through: Vec<Address> = named.map(|node| address(&node.address)).collect();
                 let only_follows = fetches_metadata || starting.finds_kafka();
                 let answer = match only_follows {
-                    true => follow(asking, &starting, (cluster, &through)),
-                    false => join(asking, &starting, &endpoints, (cluster, &through)).await,
+                    true => follow(seed_query, &starting, (cluster, &through)),
+                    false => join(seed_query, &starting, &endpoints, (cluster, &through)).await,
                 };
                 match answer {
-                    JoinAnswer::Taken { membership, controllers } => {
+                    JoinResult::Taken { membership, controllers } => {
                         let member = ClusterPlacement::member(membership, controllers, &starting);
                         return Ok(ClusterPlacement { only_follows, ..member });
                     }
-                    JoinAnswer::Refused { reason, is_retriable } => refusals.endure(config, reason, is_retriable)?,
-                    JoinAnswer::Nothing(reason) => format!("waiting for the cluster: {reason}"),
+                    JoinResult::Refused { reason, is_retriable } => refusals.endure(config, reason, is_retriable)?,
+                    JoinResult::Nothing(reason) => format!("waiting for the cluster: {reason}"),
                 }
             }
             Step::Wait { reason, founder } => {
@@ -309,6 +312,7 @@ async fn wait_for_cluster(
             }
             Step::Continue(_) => unreachable!("the directory is empty"),
         };
+        // The first round doesn't warn: nodes that start together often miss each other once.
         if reason != last_reason && pause > FIRST_PAUSE {
             tracing::warn!("{reason}");
             last_reason = reason;
@@ -324,11 +328,11 @@ async fn wait_for_cluster(
 /// A new member stores its cluster and its id first. If it crashes then, its next start continues with them.
 pub fn open_quorum(
     (disk, config, rng): (&Disk, &Config, &Rng),
-    beginning: &ClusterPlacement,
-    directories: &mut Directories,
+    placement: &ClusterPlacement,
+    directories: &mut DataDirectories,
     endpoints: Vec<VoterEndpoint>,
 ) -> Result<(Quorum, Uuid), StartError> {
-    let mut options = quorum::Options::new(beginning.node, endpoints);
+    let mut options = quorum::Options::new(placement.node, endpoints);
     options.compact_after_bytes = config.cluster.checkpoint_after_bytes;
     options.named_voters = config.cluster.named.iter().filter_map(|node| node.id).collect();
     if options.named_voters.len() > quorum::VOTERS_MAX {
@@ -337,27 +341,29 @@ pub fn open_quorum(
             quorum::VOTERS_MAX
         );
     }
-    if beginning.continues_kafka {
+    if placement.continues_kafka {
         kafka_replacement::continue_quorum(disk, config, &options)?;
     }
-    if beginning.cluster.is_some() {
+    if placement.cluster.is_some() {
         options.start = quorum::Start::Join;
     }
     // The directory gets the first id, a new cluster the second one.
-    let mut ids = Some(beginning.directory);
+    let mut ids = Some(placement.directory);
     let new_id = || ids.take().unwrap_or_else(|| random_id(rng));
-    match beginning.cluster {
+    match placement.cluster {
         Some(cluster) if !meta_properties::has_begun(disk, &config.metadata_dir)? => {
+            // Before `meta.properties`: after a crash, that file alone would look like the directory of a Kafka broker.
             meta_properties::begin(disk, &config.metadata_dir)?;
-            directories.identify(disk, (beginning.node, cluster), beginning.directory, rng)?;
+            directories.identify(disk, (placement.node, cluster), placement.directory, rng)?;
             Ok((open_files(disk, config, &options, new_id)?, cluster))
         }
         stored => {
+            // A founder gets the cluster id from its quorum, so here the directories are marked second.
             let quorum = open_files(disk, config, &options, new_id)?;
             // A member that has no metadata from the leader yet doesn't know the id.
             let known = Some(quorum.image().cluster_id()).filter(|id| *id != Uuid::ZERO);
             let cluster = known.or(stored).unwrap_or_default();
-            directories.identify(disk, (beginning.node, cluster), quorum.member().directory, rng)?;
+            directories.identify(disk, (placement.node, cluster), quorum.member().directory, rng)?;
             Ok((quorum, cluster))
         }
     }

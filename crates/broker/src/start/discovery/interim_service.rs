@@ -137,6 +137,8 @@ impl Service for InterimService {
                 (SaslAuthenticateRequest::API_KEY, Some(logins)) => {
                     self.log_in(logins, &mut session.login, (&header, body), outbox)
                 }
+                // A client gets no error to give up on. It waits until this server closes the connection, and connects
+                // again.
                 _ => Some(TurnResult::Parked(Box::pin(pending()))),
             };
             if let Some(ended) = ended {

@@ -18,7 +18,7 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 /// The answer to a request to join a cluster.
 #[derive(Debug)]
-pub enum JoinAnswer {
+pub enum JoinResult {
     /// The cluster takes the node.
     Taken {
         /// The cluster, and the id that the node has in it.
@@ -72,13 +72,13 @@ pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeS
 }
 
 /// Asks the node at `address` to take this one into its cluster.
-pub async fn ask_to_join(address: &Address, options: &ConnectOptions, request: &JoinClusterRequest<'_>) -> JoinAnswer {
+pub async fn ask_to_join(address: &Address, options: &ConnectOptions, request: &JoinClusterRequest<'_>) -> JoinResult {
     let answer = async {
         let connection = Connection::open(address, options).await?;
         let response = connection.call_unlisted(request).await?;
         response.read::<JoinClusterResponse<'_>>().map(|response| join_answer(&response))
     };
-    answer.await.unwrap_or_else(|error| JoinAnswer::Nothing(error.to_string()))
+    answer.await.unwrap_or_else(|error| JoinResult::Nothing(error.to_string()))
 }
 
 fn state_in(response: &NodeStateResponse<'_>) -> NodeState {
@@ -99,13 +99,13 @@ fn state_in(response: &NodeStateResponse<'_>) -> NodeState {
     }
 }
 
-fn join_answer(response: &JoinClusterResponse<'_>) -> JoinAnswer {
+fn join_answer(response: &JoinClusterResponse<'_>) -> JoinResult {
     if !response.error_code.is_none() {
         let reason = refusal(response.error_message, response.error_code);
-        return JoinAnswer::Refused { reason, is_retriable: response.is_retriable };
+        return JoinResult::Refused { reason, is_retriable: response.is_retriable };
     }
     let membership = Membership { cluster: response.cluster_id, node: BrokerId(response.node_id) };
-    JoinAnswer::Taken {
+    JoinResult::Taken {
         membership,
         controllers: response.controllers.iter().flat_map(|node| addresses(&node)).collect(),
     }

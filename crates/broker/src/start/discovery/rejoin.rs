@@ -19,7 +19,7 @@ use quorum::Roster;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::peer_requests::{JoinAnswer, connect_options};
+use super::peer_requests::{JoinResult, connect_options};
 use super::rejoin_decision::{RejoinStep, decide};
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, is_own, join};
 use crate::start::bootstrap_decision::{BootstrapFacts, Membership};
@@ -37,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A starting node that has metadata of its own.
 pub struct ReturningNode<'a> {
     /// The facts for questions to other nodes.
-    pub asking: &'a SeedQuery<'a>,
+    pub seed_query: &'a SeedQuery<'a>,
     /// The disk with the data directories.
     pub disk: &'a Disk,
     /// The cluster and the id of the node.
@@ -60,13 +60,14 @@ impl ReturningNode<'_> {
     /// Returns when the node may open its quorum: `true` as a new member with the directory id in `starting`, `false`
     /// as the member that it was.
     pub async fn find_place(&self, starting: &BootstrapFacts) -> Result<bool, StartError> {
-        let (dir, member) = (&self.asking.config.metadata_dir, self.own.own.directory);
+        let (dir, member) = (&self.seed_query.config.metadata_dir, self.own.own.directory);
         let in_dir = |error| StartError::in_dir(dir, error);
         let mut remembered = outdated_marker::read(self.disk, dir, member).map_err(in_dir)?;
         let (begun, mut refusals, mut last_reason) = (Instant::now(), JoinRefusals::default(), String::new());
         loop {
             let answers = self.ask(remembered.as_deref().unwrap_or_default()).await;
             let step = decide(self.own, &answers.rosters, remembered.is_some());
+            // Stored before the node acts: at its next start, the nodes that know better may be down.
             if remembered.is_none() && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
                 let cluster: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
                 outdated_marker::write(self.disk, dir, member, &cluster).map_err(in_dir)?;
@@ -85,12 +86,12 @@ impl ReturningNode<'_> {
                 }
                 RejoinStep::Wait => self.reason_to_wait(&answers),
                 RejoinStep::JoinAgain(through) => {
-                    match join(self.asking, starting, self.endpoints, (self.membership.cluster, &through)).await {
-                        JoinAnswer::Taken { .. } => return self.begin_anew(starting).map(|()| true),
-                        JoinAnswer::Refused { reason, is_retriable } => {
-                            refusals.endure(self.asking.config, reason, is_retriable)?
+                    match join(self.seed_query, starting, self.endpoints, (self.membership.cluster, &through)).await {
+                        JoinResult::Taken { .. } => return self.begin_anew(starting).map(|()| true),
+                        JoinResult::Refused { reason, is_retriable } => {
+                            refusals.endure(self.seed_query.config, reason, is_retriable)?
                         }
-                        JoinAnswer::Nothing(reason) => format!("waiting for the cluster: {reason}"),
+                        JoinResult::Nothing(reason) => format!("waiting for the cluster: {reason}"),
                     }
                 }
             };
@@ -106,7 +107,7 @@ impl ReturningNode<'_> {
     /// name.
     async fn ask(&self, remembered: &[Address]) -> CollectedRosters {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
-        let named = self.asking.config.cluster.named.iter().map(|node| address(&node.address));
+        let named = self.seed_query.config.cluster.named.iter().map(|node| address(&node.address));
         let mut due: Vec<Address> = named.chain(remembered.iter().cloned()).collect();
         due.extend(roster_request::worth_asking(self.own, self.own, listener));
         let (mut asked, mut calls, mut answers) = (Vec::new(), JoinSet::new(), CollectedRosters::default());
@@ -142,7 +143,8 @@ impl ReturningNode<'_> {
             false if is_outdated || self.own.former_self().is_some() => PATIENCE,
             false => PATIENCE_OF_MEMBER,
         };
-        let (own, options) = (Arc::clone(&self.asking.own), connect_options(self.asking.protection.clone(), patience));
+        let (own, options) =
+            (Arc::clone(&self.seed_query.own), connect_options(self.seed_query.protection.clone(), patience));
         let request = roster_request::request(self.membership.cluster, &self.own.own, &[]);
         async move {
             let endpoint = config::Endpoint { host: address.host.clone(), port: address.port };
@@ -162,7 +164,7 @@ impl ReturningNode<'_> {
     }
 
     fn reason_to_wait(&self, answers: &CollectedRosters) -> String {
-        let file = outdated_marker::path(&self.asking.config.metadata_dir);
+        let file = outdated_marker::path(&self.seed_query.config.metadata_dir);
         let running: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
         match running.is_empty() {
             true => format!(
@@ -187,8 +189,9 @@ impl ReturningNode<'_> {
             %cluster,
             "the cluster has gone on without this node: it joins again, and keeps the logs of its partitions"
         );
-        let dir = &self.asking.config.metadata_dir;
+        let dir = &self.seed_query.config.metadata_dir;
         let in_dir = |error| StartError::in_dir(dir, error);
+        // The marker goes last, so that a crash between these steps never lets the node act on its old metadata.
         MetadataLog::set_aside(self.disk, dir).map_err(in_dir)?;
         quorum::begin_anew(&self.disk.private(), &dir.join(METADATA), node, starting.directory)?;
         outdated_marker::remove(self.disk, dir).map_err(in_dir)

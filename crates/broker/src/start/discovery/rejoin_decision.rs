@@ -1,6 +1,6 @@
 //! Decides whether a starting node with metadata of its own may act on them. The decision needs no I/O: the caller
 //! collects the rosters of the nodes that the settings name and that the node has stored
-//! ([`rejoining`](super::rejoin)).
+//! ([`rejoin`](super::rejoin)).
 
 use net::outgoing::Address;
 use quorum::{Roster, Verdict};
@@ -34,6 +34,7 @@ pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -
         Verdict::Current | Verdict::Displaced | Verdict::Copy => false,
     };
     let objecting: Vec<_> = answers.iter().filter(|(_, theirs)| objects(theirs)).collect();
+    // Only an active controller can take the node again.
     let led = objecting.iter().filter(|(_, theirs)| theirs.standing.has_leader);
     let through: Vec<Address> = led.map(|(address, _)| address.clone()).collect();
     if !through.is_empty() {

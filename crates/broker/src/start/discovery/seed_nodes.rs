@@ -16,7 +16,7 @@ use wire::messages::broker_registration::Listener;
 use wire::messages::join_cluster::JoinClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 
-use super::peer_requests::{JoinAnswer, ask_state, ask_to_join, connect_options};
+use super::peer_requests::{JoinResult, ask_state, ask_to_join, connect_options};
 use crate::start::bootstrap_decision::{BootstrapFacts, Membership, NodeState};
 use crate::start::error::StartError;
 
@@ -58,7 +58,7 @@ impl JoinRefusals {
 }
 
 /// Asks all named nodes for their states at the same time, and stores the answers in `starting`.
-pub async fn ask_all(asking: &SeedQuery<'_>, starting: &mut BootstrapFacts, patience: Duration) {
+pub async fn ask_all(seed_query: &SeedQuery<'_>, starting: &mut BootstrapFacts, patience: Duration) {
     let request = NodeStateRequest {
         protocol_version: *PROTOCOL_VERSIONS.end(),
         cluster_id: starting.stored.map(|stored| stored.cluster).unwrap_or_default(),
@@ -67,10 +67,10 @@ pub async fn ask_all(asking: &SeedQuery<'_>, starting: &mut BootstrapFacts, pati
         roster: &[],
     };
     let mut answers = JoinSet::new();
-    for (at, node) in asking.config.cluster.named.iter().enumerate() {
+    for (at, node) in seed_query.config.cluster.named.iter().enumerate() {
         if starting.named[at].state != NodeState::Itself {
-            let options = connect_options(asking.protection.clone(), patience);
-            let (own, address, request) = (Arc::clone(&asking.own), address(&node.address), request.clone());
+            let options = connect_options(seed_query.protection.clone(), patience);
+            let (own, address, request) = (Arc::clone(&seed_query.own), address(&node.address), request.clone());
             answers.spawn(async move {
                 match is_own(own, address.clone(), patience).await {
                     true => (at, NodeState::Itself),
@@ -92,7 +92,11 @@ pub async fn is_own(own: Arc<OwnAddresses>, Address { host, port }: Address, pat
 }
 
 /// Returns the place of a broker that doesn't become a member of the quorum. Controllers take it when it registers.
-pub fn follow(asking: &SeedQuery<'_>, starting: &BootstrapFacts, (cluster, through): (Uuid, &[Address])) -> JoinAnswer {
+pub fn follow(
+    seed_query: &SeedQuery<'_>,
+    starting: &BootstrapFacts,
+    (cluster, through): (Uuid, &[Address]),
+) -> JoinResult {
     let node = starting.own_id().expect("a node without an id is refused before");
     let controllers = through.iter().map(Address::to_string).collect::<Vec<_>>().join(",");
     let role = match starting.finds_kafka() {
@@ -100,21 +104,21 @@ pub fn follow(asking: &SeedQuery<'_>, starting: &BootstrapFacts, (cluster, throu
         false => "this broker fetches the metadata, so that the controllers need no access to its listeners",
     };
     tracing::info!(%cluster, %node, controllers, "{role}");
-    let controllers = asking.config.cluster.named.iter().map(|node| address(&node.address)).collect();
-    JoinAnswer::Taken { membership: Membership { cluster, node }, controllers }
+    let controllers = seed_query.config.cluster.named.iter().map(|node| address(&node.address)).collect();
+    JoinResult::Taken { membership: Membership { cluster, node }, controllers }
 }
 
 /// Asks the members of the cluster, one after the other, to take this node. Returns the first answer.
 pub async fn join(
-    asking: &SeedQuery<'_>,
+    seed_query: &SeedQuery<'_>,
     starting: &BootstrapFacts,
     endpoints: &[Endpoint],
     (cluster, through): (Uuid, &[Address]),
-) -> JoinAnswer {
+) -> JoinResult {
     if starting.finds_kafka() {
-        return follow(asking, starting, (cluster, through));
+        return follow(seed_query, starting, (cluster, through));
     }
-    let roles = asking.config.cluster.roles;
+    let roles = seed_query.config.cluster.roles;
     let listeners = endpoints.iter().map(|endpoint| Listener {
         name: &endpoint.listener,
         host: &endpoint.host,
@@ -125,17 +129,17 @@ pub async fn join(
         protocol_version: *PROTOCOL_VERSIONS.end(),
         cluster_id: cluster,
         node_id: starting.own_id().unwrap_or_default().0,
-        directory_ids: std::iter::once(starting.directory).chain(asking.directory).collect(),
+        directory_ids: std::iter::once(starting.directory).chain(seed_query.directory).collect(),
         roles: i8::from(roles.broker) + 2 * i8::from(roles.controller),
         listeners: listeners.collect(),
         software_version: env!("CARGO_PKG_VERSION"),
         certificate_request: None,
     };
-    let options = connect_options(asking.protection.clone(), PATIENCE);
-    let mut answer = JoinAnswer::Nothing("no member was asked".to_owned());
+    let options = connect_options(seed_query.protection.clone(), PATIENCE);
+    let mut answer = JoinResult::Nothing("no member was asked".to_owned());
     for member in through {
         answer = ask_to_join(member, &options, &request).await;
-        if !matches!(answer, JoinAnswer::Nothing(_)) {
+        if !matches!(answer, JoinResult::Nothing(_)) {
             break;
         }
     }

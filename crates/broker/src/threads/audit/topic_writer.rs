@@ -50,7 +50,7 @@ struct AuditTopicWriter {
 }
 
 impl AuditTopicThread {
-    /// Starts the thread, which writes `lines` to `topic` once the logs of the node are open. `route` is its way to other brokers.
+    /// Starts the thread, which writes `lines` to `topic` once the logs of the node are open. `route` leads to other brokers.
     pub fn start(
         node: &Arc<Node>,
         topic: String,

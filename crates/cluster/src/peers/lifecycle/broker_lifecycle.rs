@@ -1,4 +1,4 @@
-//! The things that the lifecycle of this node's broker depends on, and its end.
+//! The inputs that the lifecycle of this node's broker depends on, and its end.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::peers::reports::replica_dirs::ReplicaDirs;
 /// The end of a broker's lifecycle.
 pub type LifecycleEnd = End;
 
-/// The things that the lifecycle of a broker depends on.
+/// The inputs that the lifecycle of a broker depends on.
 pub struct BrokerLifecycle {
     /// The registration, without the fields that each attempt sets itself.
     pub registration: RegisterBroker,

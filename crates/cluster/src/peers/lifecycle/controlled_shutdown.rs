@@ -22,6 +22,7 @@ impl Peers {
         }
         let (mut end, mut quorum) = (self.0.end.subscribe(), self.0.quorum.clone());
         running.runtime.block_on(async {
+            // The partitions first: moving them takes an active controller, which may be this node's.
             if is_controlled {
                 self.0.stopping.send_replace(true);
                 if timeout(LEADERSHIPS_MAX, end.wait_for(Option::is_some)).await.is_err() {

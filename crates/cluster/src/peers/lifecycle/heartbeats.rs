@@ -24,7 +24,6 @@ const QUICK_INTERVAL: Duration = Duration::from_millis(500);
 /// The duration of a lease from such a controller, which replaces a silent broker no earlier.
 const QUICK_LEASE: Duration = Duration::from_secs(2);
 
-/// The result of a heartbeat.
 struct HeartbeatResult {
     answer: LifeAnswer,
     /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
@@ -41,6 +40,7 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> Lifecy
     let dirs = Arc::clone(&lifecycle.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
+    // The endless lease of a single node ends here: from now on only heartbeats give one.
     peers.0.lease.end();
     // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
     let mut is_behind = false;
@@ -59,11 +59,13 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> Lifecy
         let answer = match manager.next(now) {
             Action::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
             Action::Heartbeat(heartbeat) => {
+                // Before the heartbeat, so that a change of the controller during it still ends the lease.
                 active.mark_unchanged();
                 let beat = beat(peers, &lifecycle.registration, heartbeat).await;
                 let (interval, lease) = interval_and_lease(peers, &lifecycle);
                 manager.set_heartbeat_interval(interval);
                 if beat.renews_lease {
+                    // From before the request: the controller counts from its arrival, so the lease ends first.
                     peers.0.lease.renew(now + lease)
                 } else {
                     peers.0.lease.end()

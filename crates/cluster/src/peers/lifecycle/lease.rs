@@ -29,10 +29,10 @@ pub struct Lease {
     renewals: Notify,
     /// The oldest record of each partition that was appended without a lease and may not be committed, with the time
     /// of the append.
-    unconfirmed: Mutex<Unconfirmed>,
+    unconfirmed: Mutex<UnconfirmedAppends>,
 }
 
-type Unconfirmed = HashMap<(Uuid, PartitionIndex), (Offset, Duration)>;
+type UnconfirmedAppends = HashMap<(Uuid, PartitionIndex), (Offset, Duration)>;
 
 /// The ends of a partition's log on its leader.
 #[derive(Debug, Clone, Copy)]
@@ -59,6 +59,7 @@ impl Lease {
     /// Waits until the broker has a lease.
     pub async fn held(&self, clock: &Clock) {
         loop {
+            // Before the check, so that a renewal in between isn't missed.
             let renewed = self.renewals.notified();
             if self.is_held(clock) {
                 return;
@@ -84,13 +85,14 @@ impl Lease {
     pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LogEnds, now: Duration) -> bool {
         let mut unconfirmed = self.unconfirmed();
         let (oldest, since) = unconfirmed.entry(partition).or_insert((ends.log_end, now));
+        // The followers have copied the watched record, or lack none: the time starts again with the next one.
         if ends.copied > *oldest || ends.copied >= ends.log_end {
             (*oldest, *since) = (ends.log_end, now);
         }
         now < *since + FOLLOWERS_LOST
     }
 
-    fn unconfirmed(&self) -> MutexGuard<'_, Unconfirmed> {
+    fn unconfirmed(&self) -> MutexGuard<'_, UnconfirmedAppends> {
         self.unconfirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,7 +1,7 @@
 //! Requests changes of the in-sync sets of partitions that this node leads from the active controller (AlterPartition, KIP-497).
 //!
 //! ```text
-//! a follower has caught up    --AlterationQueue--> Partition::alteration --request--> active controller
+//! a follower has caught up    --IsrChangeQueue--> Partition::alteration --request--> active controller
 //! a follower has fallen behind --look at all-----/         Partition::altered <--response--/
 //! ```
 //!
@@ -47,6 +47,7 @@ impl Peers {
             let partitions = tokio::select! {
                 queued = led.queue.take() => queued,
                 () = sleep_until(next_look) => {
+                    // As in Kafka, a follower that has stopped leaves the set after at most 1.5 times the allowed lag.
                     next_look = Instant::now() + (led.max_lag / 2).max(PAUSE);
                     led.all()
                 }

@@ -26,9 +26,10 @@ impl Peers {
     /// # Errors
     /// The operating system refuses the thread.
     pub fn start_reports(&self) -> io::Result<()> {
-        // The thread has taken the things of the broker's lifecycle if it runs. It then reports by itself.
+        // The thread has taken the broker's lifecycle if it runs. It then reports by itself.
         let lifecycle = self.0.lifecycle.lock().unwrap_or_else(PoisonError::into_inner);
         let replicas = lifecycle.as_ref().map(|lifecycle| lifecycle.replicas.clone());
+        // `start` takes this lock, too.
         drop(lifecycle);
         let has_others = |replicas: &ReplicaDirs| replicas.published.load().image().brokers().nth(1).is_some();
         match replicas {
@@ -45,6 +46,7 @@ impl Peers {
         mut images: watch::Receiver<Arc<Image>>,
     ) {
         loop {
+            // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
             let unreported = replicas.unreported(self.0.node);
             for assignments in unreported.chunks(REPLICAS_MAX) {

@@ -98,6 +98,7 @@ fn by_topic(wanted: &[IsrChange]) -> Vec<request::TopicData<'static>> {
             partition_index: partition.index().0,
             leader_epoch: alteration.leader_epoch.0,
             new_isr: alteration.isr.iter().map(|(id, _)| id.0).collect(),
+            // By the broker epochs the controller refuses a follower that has restarted since it caught up (KIP-903).
             new_isr_with_epochs: alteration.isr.iter().map(member).collect(),
             leader_recovery_state: 0,
             partition_epoch: alteration.partition_epoch,
@@ -138,6 +139,7 @@ fn failure(error: ErrorCode) -> AlterationOutcome {
             AlterationOutcome::NotApplied
         }
         ErrorCode::NOT_CONTROLLER => AlterationOutcome::Retry,
+        // The change may be committed nevertheless, so the leader must not take it for refused.
         _ => AlterationOutcome::Unknown,
     }
 }

@@ -30,6 +30,7 @@ impl Peers {
         mut images: watch::Receiver<Arc<Image>>,
     ) {
         loop {
+            // Before the view is read, so that a change during the report isn't missed.
             images.borrow_and_update();
             let view = published.load_full();
             let logs = doubts.leaderless_logs(&view, self.0.node);
@@ -37,6 +38,7 @@ impl Peers {
             if is_waiting && self.has_comparing_controller(view.image()) {
                 self.send_logs(logs).await;
             }
+            // The wait may be long, and an old view keeps retired partitions alive.
             drop(view);
             let changed = match is_waiting {
                 true => timeout(REPEAT, images.changed()).await.unwrap_or(Ok(())),
