@@ -2,7 +2,7 @@
 
 use crate::error::ConfigError;
 use crate::settings::Config;
-use crate::settings::cluster::SeedNode;
+use crate::settings::cluster::SeedAddress;
 
 impl Config {
     /// Checks that a node with an empty directory may found a cluster.
@@ -11,7 +11,7 @@ impl Config {
     /// Only ZooKeeper connects the node to others. Each of them would found a cluster, and clients would mix them up.
     /// Or a node that is only a broker has the id of a voter, and would take its place.
     pub fn check_founding(&self) -> Result<(), ConfigError> {
-        let has_own_id = |voter: &SeedNode| voter.id.is_some() && voter.id == self.cluster.node_id;
+        let has_own_id = |voter: &SeedAddress| voter.id.is_some() && voter.id == self.cluster.node_id;
         if !self.cluster.roles.controller && self.cluster.named.iter().any(has_own_id) {
             let reason = "controller.quorum.voters gives this id to a controller, and this node is only a broker \
                           (process.roles): set an id that no other node has";

@@ -22,7 +22,7 @@ pub struct ClusterConfig {
     pub node_id: Option<BrokerId>,
     /// The nodes at which this one looks for its cluster (`--join`, or `controller.quorum.voters` and
     /// `controller.quorum.bootstrap.servers`). This node may be among them.
-    pub named: Vec<SeedNode>,
+    pub named: Vec<SeedAddress>,
     /// The protocol with which this node connects to the nodes in [`ClusterConfig::named`].
     pub named_protocol: SecurityProtocol,
     /// The name of the listener whose settings apply to connections to the nodes in [`ClusterConfig::named`]. This node may not have such a
@@ -56,7 +56,7 @@ pub struct ProcessRoles {
 
 /// A node that the settings name, at which a starting node looks for its cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SeedNode {
+pub struct SeedAddress {
     /// The id that `controller.quorum.voters` gives to the node; `None` for an address alone.
     pub id: Option<BrokerId>,
     /// The address at which the node listens.
@@ -132,9 +132,9 @@ impl ClusterTimeouts {
 #[derive(Debug, Clone, Default)]
 pub struct InterNodeKeys {
     /// The value of `controller.quorum.bootstrap.servers`; empty if it is not set.
-    pub bootstrap: Vec<SeedNode>,
+    pub bootstrap: Vec<SeedAddress>,
     /// The value of `controller.quorum.voters`, without entries that have no real address; empty if it is not set.
-    pub voters: Vec<SeedNode>,
+    pub voters: Vec<SeedAddress>,
     /// The value of `inter.broker.listener.name`; `None` if it is not set.
     pub listener_between_brokers: Option<String>,
     /// The value of `security.inter.broker.protocol`.
@@ -143,8 +143,8 @@ pub struct InterNodeKeys {
 
 impl InterNodeKeys {
     /// Returns all nodes that the keys name, each address once.
-    pub fn named(&self) -> Vec<SeedNode> {
-        let mut named: Vec<SeedNode> = Vec::new();
+    pub fn named(&self) -> Vec<SeedAddress> {
+        let mut named: Vec<SeedAddress> = Vec::new();
         // Voters go first, so that an address in both keys keeps its id.
         for node in self.voters.iter().chain(&self.bootstrap) {
             if !named.iter().any(|other| other.address == node.address) {
@@ -184,22 +184,22 @@ pub fn roles(value: &str) -> Result<ProcessRoles, InvalidValue> {
 }
 
 /// Parses a list of `HOST:PORT`, such as the value of `controller.quorum.bootstrap.servers`.
-pub fn addresses(value: &str) -> Result<Vec<SeedNode>, InvalidValue> {
+pub fn addresses(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
     let parse = |entry: &str| {
         let address =
             Endpoint::parse(entry).ok_or_else(|| InvalidValue::new(format!("expected HOST:PORT, not {entry}")))?;
-        Ok(SeedNode { id: None, address })
+        Ok(SeedAddress { id: None, address })
     };
     entries(value).map(parse).collect()
 }
 
 /// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0, by which
 /// Kafka names voters whose address isn't known yet.
-pub fn voters(value: &str) -> Result<Vec<SeedNode>, InvalidValue> {
+pub fn voters(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
     let parse = |entry: &str| {
         let (id, address) = entry.split_once('@')?;
         let id: i32 = id.trim().parse().ok().filter(|id| *id >= 0)?;
-        Some(SeedNode { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
+        Some(SeedAddress { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
     };
     let parsed = entries(value)
         .map(|entry| parse(entry).ok_or_else(|| InvalidValue::new(format!("expected ID@HOST:PORT, not {entry}"))));
@@ -213,11 +213,11 @@ pub fn period(value: &str) -> Result<Duration, InvalidValue> {
 }
 
 /// Returns the addresses of `--join`.
-pub fn joined(addresses: &[String]) -> Result<Vec<SeedNode>, ConfigError> {
+pub fn joined(addresses: &[String]) -> Result<Vec<SeedAddress>, ConfigError> {
     let parse = |address: &String| {
         let parsed =
             Endpoint::parse(address).ok_or_else(|| ConfigError::invalid("--join", address, "expected HOST:PORT"));
-        Ok(SeedNode { id: None, address: parsed? })
+        Ok(SeedAddress { id: None, address: parsed? })
     };
     addresses.iter().map(parse).collect()
 }

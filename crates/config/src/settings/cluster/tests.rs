@@ -17,7 +17,7 @@ fn load(file: &str) -> ClusterConfig {
 
 /// Returns the nodes that `cluster` names, in the form `ID@HOST:PORT` or `HOST:PORT`.
 fn named(cluster: &ClusterConfig) -> Vec<String> {
-    let text = |node: &SeedNode| match node.id {
+    let text = |node: &SeedAddress| match node.id {
         Some(id) => format!("{id}@{}", node.address),
         None => node.address.to_string(),
     };
