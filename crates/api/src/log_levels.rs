@@ -101,7 +101,10 @@ impl Level {
 }
 
 /// A function that makes the process log by a filter in the syntax of `--log-level`, such as `info,ottla_net=debug`.
-pub type ApplyFilter = Box<dyn Fn(&str) -> Result<(), String> + Send + Sync>;
+pub type ApplyFilter = Box<dyn Fn(&str) -> Result<(), FilterError> + Send + Sync>;
+
+/// The reason why the process can't log by a filter. It comes from the logging library of the program.
+pub type FilterError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The levels of the node's loggers. Clones share the levels.
 #[derive(Clone)]
@@ -158,7 +161,7 @@ impl LogLevels {
     }
 
     /// Changes the levels of loggers at once. A logger with `None` inherits its level again. Ignores unknown names.
-    pub fn change<'c>(&self, changes: impl IntoIterator<Item = (&'c str, Option<Level>)>) -> Result<(), String> {
+    pub fn change<'c>(&self, changes: impl IntoIterator<Item = (&'c str, Option<Level>)>) -> Result<(), FilterError> {
         let mut levels = self.lock();
         for (name, level) in changes.into_iter().filter(|(name, _)| self.has(name)) {
             match level {

@@ -26,11 +26,7 @@ pub fn start(filter: &str, format: LogFormat) -> Result<LogLevels, CommandError>
         .map_err(|error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}")))?;
     let (reloadable, handle) = reload::Layer::new(parsed);
     tracing_subscriber::registry().with(reloadable).with(lines(format)).init();
-    let apply = move |filter: &str| {
-        let parsed = parse(filter).map_err(|error| error.to_string())?;
-        handle.reload(parsed).map_err(|error| error.to_string())
-    };
-    Ok(LogLevels::new(filter, Box::new(apply)))
+    Ok(LogLevels::new(filter, Box::new(move |filter| Ok(handle.reload(parse(filter)?)?))))
 }
 
 fn parse(filter: &str) -> Result<EnvFilter, ParseError> {

@@ -58,7 +58,7 @@ pub enum AuthenticationError {
         /// The address of the keys, as configured.
         url: String,
         /// The reason why the keys can't be read.
-        reason: String,
+        reason: JwksSourceError,
     },
     /// Nodes couldn't log in at each other.
     #[error(
@@ -76,4 +76,24 @@ pub enum AuthenticationError {
          listener.name.{0}.scram-sha-512.sasl.jaas.config"
     )]
     NoLogin(String),
+}
+
+/// The reason why the keys of an identity provider can't be read.
+#[derive(Debug, thiserror::Error)]
+pub enum JwksSourceError {
+    /// The address is no URL of a server or a file.
+    #[error("expected https://HOST/PATH or file:///PATH")]
+    InvalidUrl,
+    /// The keys would come over the network without TLS.
+    #[error("others could replace the keys on their way: use https, or a file")]
+    Unprotected,
+    /// The settings for TLS in the login configuration are wrong.
+    #[error("sasl.jaas.config: {0}")]
+    Tls(#[from] tls::TlsError),
+    /// The file or the server can't be read.
+    #[error(transparent)]
+    Read(#[from] std::io::Error),
+    /// The document is no JWKS.
+    #[error(transparent)]
+    Parse(#[from] sasl::JwksError),
 }

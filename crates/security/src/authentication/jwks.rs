@@ -16,7 +16,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::error::AuthenticationError;
+use super::error::{AuthenticationError, JwksSourceError};
 use super::jwks_outage::JwksOutage;
 use super::settings;
 
@@ -132,7 +132,7 @@ impl JwksCache {
                     self.log_new(&keys);
                     (Some(Arc::new(keys)), self.refresh)
                 }
-                Err(reason) => (self.old_keys(&mut outage, &reason, Instant::now()), self.refresh.min(PAUSE)),
+                Err(reason) => (self.old_keys(&mut outage, &reason.to_string(), Instant::now()), self.refresh.min(PAUSE)),
             };
             self.newest.send_modify(|newest| {
                 // The logins that have asked so far get the result of this attempt.
@@ -183,42 +183,38 @@ impl JwksCache {
 
 impl JwksSource {
     /// Checks the URL of the keys, and the settings for encrypted connections to it. Reads the keys if they are in a file.
-    fn open(disk: &Disk, url: &str, module: Option<LoginModule>) -> Result<(JwksSource, Option<Jwks>), String> {
+    fn open(disk: &Disk, url: &str, module: Option<LoginModule>) -> Result<(JwksSource, Option<Jwks>), JwksSourceError> {
         if let Some(path) = url.strip_prefix("file:") {
             let path = PathBuf::from(path.strip_prefix("//").unwrap_or(path));
             let keys = read_file(disk, &path)?;
             // Without keys, the thread logs a warning.
             return Ok((JwksSource::File(disk.clone(), path), Some(keys).filter(|keys| !keys.is_empty())));
         }
-        let url: Url = url.parse().map_err(|_| "expected https://HOST/PATH or file:///PATH")?;
+        let url: Url = url.parse().map_err(|_| JwksSourceError::InvalidUrl)?;
         if !url.is_protected() {
-            return Err("others could replace the keys on their way: use https, or a file".to_owned());
+            return Err(JwksSourceError::Unprotected);
         }
         if let Some(module) = module.as_ref().filter(|_| url.is_encrypted()) {
-            encryption(Some(module)).map_err(|error| format!("sasl.jaas.config: {error}"))?;
+            encryption(Some(module))?;
         }
         Ok((JwksSource::Web(url, module), None))
     }
 
-    async fn read(&self) -> Result<Jwks, String> {
+    async fn read(&self) -> Result<Jwks, JwksSourceError> {
         match self {
             // The thread has nothing else to do than to wait for the disk.
             JwksSource::File(disk, path) => read_file(disk, path),
             JwksSource::Web(url, module) => {
                 let (url, module) = (url.clone(), module.clone());
                 let fetched = spawn_blocking(move || fetch(&url, || encryption(module.as_ref()), PATIENCE)).await;
-                parse(&fetched.map_err(io::Error::other).flatten().map_err(|error| error.to_string())?)
+                Ok(Jwks::parse(&fetched.map_err(io::Error::other).flatten()?)?)
             }
         }
     }
 }
 
-fn read_file(disk: &Disk, path: &Path) -> Result<Jwks, String> {
-    parse(&disk.read(path).map_err(|error| error.to_string())?)
-}
-
-fn parse(json: &[u8]) -> Result<Jwks, String> {
-    Jwks::parse(json).map_err(|error| error.to_string())
+fn read_file(disk: &Disk, path: &Path) -> Result<Jwks, JwksSourceError> {
+    Ok(Jwks::parse(&disk.read(path)?)?)
 }
 
 /// Reads the settings for encrypted connections to an identity provider. As in Kafka, they are options of the login configuration, such as

@@ -57,7 +57,7 @@ pub fn alter(node: &Node, name: &str, changes: &[ConfigChange], validate_only: b
     decided.iter().for_each(|(logger, level)| {
         tracing::info!(logger, level = level.map_or("inherited", Level::name), "changed the level of a logger");
     });
-    node.log_levels.change(decided).map_err(|error| KafkaError::new(ErrorCode::UNKNOWN_SERVER_ERROR, error))
+    node.log_levels.change(decided).map_err(|error| KafkaError::new(ErrorCode::UNKNOWN_SERVER_ERROR, error.to_string()))
 }
 
 /// Returns the new level of the logger that `change` names; `None` if the logger inherits its level again.

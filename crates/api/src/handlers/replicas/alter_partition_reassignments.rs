@@ -27,8 +27,7 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
     let may_change_factor = request.allow_replication_factor_change;
     let partitions = match checked(call, &request) {
         Ok(partitions) => partitions,
-        Err(text) => {
-            let error = KafkaError::new(ErrorCode::POLICY_VIOLATION, text);
+        Err(error) => {
             respond(call.responder(), may_change_factor, &Err(error), outbox);
             return Handled::Done;
         }
@@ -46,17 +45,16 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
 }
 
 /// Returns the reassignments of a request, or the reason why they are too many. Kafka has the same limit for moves.
-fn checked(call: &Call<'_>, request: &AlterPartitionReassignmentsRequest<'_>) -> Result<Vec<Reassignment>, String> {
+fn checked(call: &Call<'_>, request: &AlterPartitionReassignmentsRequest<'_>) -> Result<Vec<Reassignment>, KafkaError> {
+    let too_many = |text: String| KafkaError::new(ErrorCode::POLICY_VIOLATION, text);
     let named: usize = request.topics.iter().map(|topic| topic.partitions.len()).sum();
     if call.view.are_too_many_partitions(named) {
-        return Err(format!("the request names {named} partitions, far more than the cluster has"));
+        return Err(too_many(format!("the request names {named} partitions, far more than the cluster has")));
     }
     let partitions: Vec<Reassignment> = request.topics.iter().flat_map(reassignments).collect();
     let moves = partitions.iter().filter(|wanted| is_move(call.view.image(), wanted)).count();
     if moves > MAX_PARTITIONS_PER_BATCH {
-        return Err(format!(
-            "the request moves {moves} partitions; at most {MAX_PARTITIONS_PER_BATCH} are moved at once"
-        ));
+        return Err(too_many(format!("the request moves {moves} partitions; at most {MAX_PARTITIONS_PER_BATCH} are moved at once")));
     }
     Ok(partitions)
 }
