@@ -13,7 +13,7 @@ use crate::broker_process::BrokerProcess;
 use crate::campaign::{Random, cycles, expect_valid, ledgers, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{self, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
-use crate::recorder::Desk;
+use crate::recorder::LedgerDirectory;
 use flipped_bit::BitFlip;
 
 const FLIPS: usize = 500;
@@ -79,12 +79,12 @@ fn campaign(name: &str, end: fn(&mut BrokerProcess)) {
 /// the broker. The clients' requests and responses are in ledgers beside the data.
 fn write(home: &Path, topic: &Topic, end: fn(&mut BrokerProcess), seed: u64) {
     fs::create_dir(home.join("ledgers")).unwrap();
-    let desk = Desk::new(&home.join("ledgers"));
-    let mut node = BrokerProcess::new(&home.join("data"), &[], home, &desk);
+    let ledger_dir = LedgerDirectory::new(&home.join("ledgers"));
+    let mut node = BrokerProcess::new(&home.join("data"), &[], home, &ledger_dir);
     node.start();
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
     assert_eq!(topic.create(&mut connection, SMALL_SEGMENTS).unwrap(), 0);
-    let load = Load::start(&node, &desk, topic, SHAPE, 1, seed);
+    let load = Load::start(&node, &ledger_dir, topic, SHAPE, 1, seed);
     testkit::wait_until("each partition has its records", || {
         let mut partitions = 0..i32::from(topic.partitions);
         partitions.all(|partition| connection.list_offsets(&topic.name, partition, -1).unwrap().1 >= RECORDS)
@@ -94,20 +94,20 @@ fn write(home: &Path, topic: &Topic, end: fn(&mut BrokerProcess), seed: u64) {
 }
 
 fn check_flip(name: &str, trial: &Path, topic: &Topic, flip: &BitFlip, counts: &mut FlipCounts) {
-    let desk = Desk::later(&trial.join("ledgers"));
-    let mut node = BrokerProcess::new(&trial.join("data"), &[], trial, &desk);
+    let ledger_dir = LedgerDirectory::later(&trial.join("ledgers"));
+    let mut node = BrokerProcess::new(&trial.join("data"), &[], trial, &ledger_dir);
     if node.try_start(&[]).is_err() {
         node.assert_no_panic();
         counts.refused_starts += 1;
         return check_refusal(name, flip, &node.stderr_since_start());
     }
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
-    let mut pen = desk.pen(50_000);
-    let damage = read_all(&mut connection, &mut pen, topic, node.incarnation());
+    let mut recorder = ledger_dir.recorder(50_000);
+    let damage = read_all(&mut connection, &mut recorder, topic, node.incarnation());
     let damage = damage.unwrap_or_else(|error| panic!("{name}: after {flip}: {error}"));
     node.assert_no_panic();
     // The ledgers are complete only when their writers are dropped.
-    drop((node, pen));
+    drop((node, recorder));
     counts.offsets_reported_damaged += damage.told;
     counts.batches_seen_damaged += damage.seen;
     eprintln!("{name}: {flip}: {damage:?}");

@@ -12,7 +12,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
 use verdict::{Kind, Phase};
 
 use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of};
-use crate::recorder::{Desk, Pen};
+use crate::recorder::{LedgerDirectory, Recorder};
 
 /// The client number under which the test itself records the starts, kills and power cuts of the broker.
 pub const NEMESIS: u16 = 60_000;
@@ -86,15 +86,15 @@ pub struct BrokerProcess {
     process: Option<Child>,
     shared_address: SharedAddress,
     incarnation: u16,
-    pen: Pen,
+    recorder: Recorder,
     /// The time from each start of the broker until it was ready, in µs.
     pub starts_us: Vec<u64>,
 }
 
 impl BrokerProcess {
     /// Describes a broker with the data directory `data` and further `options` of its command line, without starting it. Its
-    /// stderr goes to a file in `logs`. `desk` creates the file in which the test records its starts and kills.
-    pub fn new(data: &Path, options: &[&str], logs: &Path, desk: &Desk) -> BrokerProcess {
+    /// stderr goes to a file in `logs`. `ledger_dir` creates the file in which the test records its starts and kills.
+    pub fn new(data: &Path, options: &[&str], logs: &Path, ledger_dir: &LedgerDirectory) -> BrokerProcess {
         BrokerProcess {
             data: data.to_owned(),
             options: options.iter().map(|&option| option.to_owned()).collect(),
@@ -103,7 +103,7 @@ impl BrokerProcess {
             process: None,
             shared_address: SharedAddress::default(),
             incarnation: 0,
-            pen: desk.pen(NEMESIS),
+            recorder: ledger_dir.recorder(NEMESIS),
             starts_us: Vec::new(),
         }
     }
@@ -250,11 +250,11 @@ impl BrokerProcess {
     }
 
     fn note(&mut self, kind: Kind, phase: Phase, aux: i64) {
-        let mut event = self.pen.event(kind, phase, 0, self.incarnation);
+        let mut event = self.recorder.event(kind, phase, 0, self.incarnation);
         event.aux = aux;
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         // The verdict needs these events to judge the clients' ledgers.
-        self.pen.sync();
+        self.recorder.sync();
     }
 }
 

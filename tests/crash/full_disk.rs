@@ -15,8 +15,8 @@ use crate::calls::{FETCH, PRODUCE, fetch_request, produce_request};
 use crate::campaign::{cycles, expect_valid, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{DamageCounts, Load, LoadShape, Topic, read_all};
-use crate::loop_filesystem::Image;
-use crate::recorder::Desk;
+use crate::loop_filesystem::LoopFilesystem;
+use crate::recorder::LedgerDirectory;
 
 const CYCLES: usize = 3;
 const IMAGE_BYTES: u64 = 64 << 20;
@@ -30,17 +30,17 @@ const BALLAST: &[(&str, &str)] = &[("file.delete.delay.ms", "0"), ("segment.byte
 
 #[test(needs_root)]
 fn a_full_disk_refuses_writes_until_there_is_space_again() {
-    let image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let image = LoopFilesystem::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let (seed, home) = (seed("full"), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
-    let desk = Desk::new(&ledgers);
-    let mut node = BrokerProcess::new(&image.mount_point().join("data"), &[], home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(&ledgers);
+    let mut node = BrokerProcess::new(&image.mount_point().join("data"), &[], home.path(), &ledger_dir);
     node.start();
     let topic = Topic { name: "full".to_owned(), number: 1, partitions: 2 };
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
     assert_eq!(topic.create(&mut connection, &[]).unwrap(), 0);
-    let load = Load::start(&node, &desk, &topic, SHAPE, 1, seed);
+    let load = Load::start(&node, &ledger_dir, &topic, SHAPE, 1, seed);
     let mut ballast = Topic { name: "ballast-0".to_owned(), number: 2, partitions: 1 };
     assert_eq!(ballast.create(&mut connection, BALLAST).unwrap(), 0);
     for cycle in 1..=cycles(CYCLES) {
@@ -68,7 +68,7 @@ fn a_full_disk_refuses_writes_until_there_is_space_again() {
     }
     testkit::pass_time(LOAD_TIME, "the load runs on the disk that has space again");
     load.stop();
-    let damage = read_all(&mut connection, &mut desk.pen(50_000), &topic, node.incarnation()).unwrap();
+    let damage = read_all(&mut connection, &mut ledger_dir.recorder(50_000), &topic, node.incarnation()).unwrap();
     assert_eq!(damage, DamageCounts::default());
     node.assert_no_panic();
     expect_valid("full", &ledgers, &Options { progress_within_ns: Some(30_000_000_000), ..Options::default() });
@@ -79,11 +79,12 @@ fn a_full_disk_refuses_writes_until_there_is_space_again() {
 /// delete records to make space.
 #[test(needs_root)]
 fn a_node_starts_on_a_disk_without_a_free_byte() {
-    let image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let image = LoopFilesystem::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let home = tempfile::tempdir().unwrap();
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
-    let mut node = BrokerProcess::new(&image.mount_point().join("data"), &[], home.path(), &Desk::new(&ledgers));
+    let mut node =
+        BrokerProcess::new(&image.mount_point().join("data"), &[], home.path(), &LedgerDirectory::new(&ledgers));
     node.start();
     let topic = |name: &str, number| Topic { name: name.to_owned(), number, partitions: 1 };
     let (kept, deleted) = (topic("kept", 1), topic("deleted", 2));

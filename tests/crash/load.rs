@@ -19,7 +19,7 @@ use kafka_protocol::protocol::StrBytes;
 use crate::broker_process::{BrokerProcess, SharedAddress};
 use crate::calls::topic_name;
 use crate::connection::FallibleConnection;
-use crate::recorder::Desk;
+use crate::recorder::LedgerDirectory;
 pub use final_read::{DamageCounts, read_all};
 
 /// A topic of a crash test, with the number that stands for it in ledgers.
@@ -138,7 +138,7 @@ impl Load {
     /// client's number. The numbers begin with `first_client`, and `seed` determines the clients' random choices.
     pub fn start(
         node: &BrokerProcess,
-        desk: &Desk,
+        ledger_dir: &LedgerDirectory,
         topic: &Topic,
         shape: LoadShape,
         first_client: u16,
@@ -149,17 +149,18 @@ impl Load {
         let mut threads = Vec::new();
         let clients = shape.idempotent + shape.plain + shape.consumers + shape.deleters;
         for nth in 0..clients {
-            let (topic, shared_address, pen) = (topic.clone(), shared_address.clone(), desk.pen(first_client + nth));
+            let (topic, shared_address, recorder) =
+                (topic.clone(), shared_address.clone(), ledger_dir.recorder(first_client + nth));
             let seed = seed ^ u64::from(first_client + nth);
             threads.push(thread::spawn(move || {
                 if nth < shape.idempotent {
-                    idempotent_producer::run(&shared_address, pen, &topic, nth % topic.partitions, shape, seed)
+                    idempotent_producer::run(&shared_address, recorder, &topic, nth % topic.partitions, shape, seed)
                 } else if nth < shape.idempotent + shape.plain {
-                    plain_producer::run(&shared_address, pen, &topic, shape, seed)
+                    plain_producer::run(&shared_address, recorder, &topic, shape, seed)
                 } else if nth >= clients - shape.deleters {
-                    record_deleter::run(&shared_address, pen, &topic, seed)
+                    record_deleter::run(&shared_address, recorder, &topic, seed)
                 } else {
-                    consumer::run(&shared_address, pen, &topic, seed)
+                    consumer::run(&shared_address, recorder, &topic, seed)
                 }
             }));
         }

@@ -13,21 +13,21 @@ const SHUTDOWN: &str = "sysopen(my $dir, $ARGV[0], 0200000) or die $!; my $how =
      ioctl($dir, 0x8004587d, $how) or die $!;";
 
 /// A mounted filesystem. Dropping it unmounts it and frees the loop device, even if the test fails.
-pub struct Image {
+pub struct LoopFilesystem {
     device: Option<String>,
     mounted: bool,
     /// The temporary directory with the image file and the mount point. It is removed after the filesystem is unmounted.
     home: TempDir,
 }
 
-impl Image {
+impl LoopFilesystem {
     /// Creates and mounts a filesystem of `bytes` bytes. The error is the reason why this machine cannot do that.
-    pub fn mount(bytes: u64) -> Result<Image, String> {
+    pub fn mount(bytes: u64) -> Result<LoopFilesystem, String> {
         if !rustix::process::geteuid().is_root() {
             return Err("only root can mount a filesystem".to_owned());
         }
         let home = tempfile::Builder::new().prefix("ottla-image-").tempdir().map_err(|error| error.to_string())?;
-        let mut image = Image { device: None, mounted: false, home };
+        let mut image = LoopFilesystem { device: None, mounted: false, home };
         let file = image.home.path().join("image");
         File::create(&file).and_then(|file| file.set_len(bytes)).map_err(|error| error.to_string())?;
         std::fs::create_dir(image.mount_point()).map_err(|error| error.to_string())?;
@@ -81,7 +81,7 @@ impl Image {
     }
 }
 
-impl Drop for Image {
+impl Drop for LoopFilesystem {
     fn drop(&mut self) {
         if self.mounted && self.unmount().is_err() {
             let _ = run("umount", &["--lazy", path(&self.mount_point())]);

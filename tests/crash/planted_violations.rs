@@ -10,7 +10,7 @@ use crate::broker_process::BrokerProcess;
 use crate::campaign::{expect_valid, ledgers, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{Load, LoadShape, Topic, read_all};
-use crate::recorder::Desk;
+use crate::recorder::LedgerDirectory;
 
 /// A slow load, because the history is judged once for each planted violation. Consumers keep up with it on a busy machine.
 const SHAPE: LoadShape = LoadShape { consumers: 2, pace: Duration::from_millis(50), ..LoadShape::FEW };
@@ -135,20 +135,20 @@ fn each_planted_bug_is_found() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("ledgers");
     std::fs::create_dir(&dir).unwrap();
-    let desk = Desk::new(&dir);
-    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(&dir);
+    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &ledger_dir);
     node.start();
     let topic = Topic { name: "planted".to_owned(), number: 1, partitions: 2 };
     assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), &[]).unwrap(), 0);
-    let load = Load::start(&node, &desk, &topic, SHAPE, 1, seed);
+    let load = Load::start(&node, &ledger_dir, &topic, SHAPE, 1, seed);
     testkit::wait_until("the clients have used the broker", || has_all_operations(&read(&dir), node.incarnation()));
     node.kill(Kind::Kill);
     node.start();
     testkit::wait_until("the clients have used the broker", || has_all_operations(&read(&dir), node.incarnation()));
     load.stop();
-    let mut pen = desk.pen(50_000);
-    read_all(&mut FallibleConnection::to(&node.address()).unwrap(), &mut pen, &topic, node.incarnation()).unwrap();
-    drop((node, pen));
+    let mut recorder = ledger_dir.recorder(50_000);
+    read_all(&mut FallibleConnection::to(&node.address()).unwrap(), &mut recorder, &topic, node.incarnation()).unwrap();
+    drop((node, recorder));
 
     expect_valid("planted", &dir, &Options::default());
     for (what, class, plant) in BUGS {

@@ -16,8 +16,8 @@ use crate::broker_process::{BrokerProcess, SharedAddress};
 use crate::campaign::{Random, cycles, expect_valid, percentile, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
-use crate::loop_filesystem::Image;
-use crate::recorder::Desk;
+use crate::loop_filesystem::LoopFilesystem;
+use crate::recorder::LedgerDirectory;
 use reordered_writeback::ReorderedWriteback;
 
 const CYCLES: usize = 20;
@@ -41,12 +41,12 @@ fn a_power_cut_takes_at_most_a_tail_of_each_partition_from_the_page_cache() {
 }
 
 fn campaign(name: &str, options: &[&str], durability: Durability) {
-    let mut image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let mut image = LoopFilesystem::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let (seed, home) = (seed(name), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
-    let desk = Desk::new(&ledgers);
-    let mut node = BrokerProcess::new(&image.mount_point().join("data"), options, home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(&ledgers);
+    let mut node = BrokerProcess::new(&image.mount_point().join("data"), options, home.path(), &ledger_dir);
     node.start();
     let topic = Topic { name: "cuts".to_owned(), number: 1, partitions: 4 };
     let deleted = Topic { name: "deleted".to_owned(), number: 2, partitions: 1 };
@@ -56,8 +56,8 @@ fn campaign(name: &str, options: &[&str], durability: Durability) {
     }
 
     let loads = [
-        Load::start(&node, &desk, &topic, LoadShape::default(), 1, seed),
-        Load::start(&node, &desk, &deleted, LoadShape::WITH_DELETIONS, 101, seed),
+        Load::start(&node, &ledger_dir, &topic, LoadShape::default(), 1, seed),
+        Load::start(&node, &ledger_dir, &deleted, LoadShape::WITH_DELETIONS, 101, seed),
     ];
     let churn = churn(node.shared_address());
     cuts(&mut node, &mut image, &mut Random(seed));
@@ -66,7 +66,7 @@ fn campaign(name: &str, options: &[&str], durability: Durability) {
         let _ = load.stop();
     }
     churn.join().expect("the thread that creates topics does not fail");
-    read(&node, &desk, 50_000, &[&topic, &deleted]);
+    read(&node, &ledger_dir, 50_000, &[&topic, &deleted]);
     node.assert_no_panic();
     judge(name, &ledgers, durability, false);
     tell_starts(name, &mut node);
@@ -74,7 +74,7 @@ fn campaign(name: &str, options: &[&str], durability: Durability) {
 
 /// Cuts the power of a running broker again and again, sometimes a second time while it recovers, and starts it after each power
 /// failure. Returns how many logs with flushed records were checked in total.
-fn cuts(node: &mut BrokerProcess, image: &mut Image, random: &mut Random) -> usize {
+fn cuts(node: &mut BrokerProcess, image: &mut LoopFilesystem, random: &mut Random) -> usize {
     let mut checked = 0;
     let writeback = ReorderedWriteback::start(&image.mount_point().join("data"));
     for _ in 0..cycles(CYCLES) {
@@ -96,7 +96,7 @@ fn cuts(node: &mut BrokerProcess, image: &mut Image, random: &mut Random) -> usi
 /// Cuts the power of the filesystem, kills the broker, mounts the filesystem again, and checks that all flushed records are
 /// there. `writeback` is the thread that syncs the newest segments, which must not have files open meanwhile. Returns the number of
 /// checked logs.
-fn cut(node: &mut BrokerProcess, image: &mut Image, writeback: &ReorderedWriteback) -> usize {
+fn cut(node: &mut BrokerProcess, image: &mut LoopFilesystem, writeback: &ReorderedWriteback) -> usize {
     // The filesystem fails before the process dies, so that the cut can hit any write or sync that is under way.
     image.cut_power(|| node.note_power_cut());
     node.kill(Kind::PowerCut);
@@ -107,10 +107,11 @@ fn cut(node: &mut BrokerProcess, image: &mut Image, writeback: &ReorderedWriteba
 
 /// Reads all records of `topics` from the broker, and fails if one is damaged. The responses are recorded for the verdict in the
 /// file of the client with the number `client`.
-fn read(node: &BrokerProcess, desk: &Desk, client: u16, topics: &[&Topic]) {
-    let (mut connection, mut pen) = (FallibleConnection::to(&node.address()).unwrap(), desk.pen(client));
+fn read(node: &BrokerProcess, ledger_dir: &LedgerDirectory, client: u16, topics: &[&Topic]) {
+    let (mut connection, mut recorder) =
+        (FallibleConnection::to(&node.address()).unwrap(), ledger_dir.recorder(client));
     for topic in topics {
-        let damage = read_all(&mut connection, &mut pen, topic, node.incarnation()).unwrap();
+        let damage = read_all(&mut connection, &mut recorder, topic, node.incarnation()).unwrap();
         assert_eq!(
             damage,
             DamageCounts::default(),

@@ -9,7 +9,7 @@ use crate::broker_process::BrokerProcess;
 use crate::campaign::{Random, cycles, expect_valid, percentile, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
-use crate::recorder::Desk;
+use crate::recorder::LedgerDirectory;
 
 const CYCLES: usize = 100;
 const LOAD_MS_MIN: u64 = 200;
@@ -23,8 +23,8 @@ fn a_hundred_kills_under_load_lose_duplicate_or_move_no_record() {
     let (mut random, home) = (Random(seed), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
-    let desk = Desk::new(&ledgers);
-    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(&ledgers);
+    let mut node = BrokerProcess::new(&home.path().join("data"), &[], home.path(), &ledger_dir);
     node.start();
     let topic = Topic { name: "kills".to_owned(), number: 1, partitions: 4 };
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
@@ -33,8 +33,8 @@ fn a_hundred_kills_under_load_lose_duplicate_or_move_no_record() {
         assert_eq!(topic.create(&mut connection, SMALL_SEGMENTS).unwrap(), 0);
     }
 
-    let load = Load::start(&node, &desk, &topic, LoadShape::default(), 1, seed);
-    let deletions = Load::start(&node, &desk, &deleted, LoadShape::WITH_DELETIONS, 101, seed);
+    let load = Load::start(&node, &ledger_dir, &topic, LoadShape::default(), 1, seed);
+    let deletions = Load::start(&node, &ledger_dir, &deleted, LoadShape::WITH_DELETIONS, 101, seed);
     for _ in 0..cycles(CYCLES) {
         let pause = Duration::from_millis(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD));
         testkit::pass_time(pause, "the kill strikes at a random moment of the load");
@@ -44,14 +44,14 @@ fn a_hundred_kills_under_load_lose_duplicate_or_move_no_record() {
     testkit::pass_time(Duration::from_millis(LOAD_MS_MIN), "the load runs on the recovered broker");
     assert_eq!(load.stop() + deletions.stop(), 0, "the broker has lost the sequence numbers of a producer");
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
-    let mut pen = desk.pen(50_000);
+    let mut recorder = ledger_dir.recorder(50_000);
     for topic in [&topic, &deleted] {
-        let damage = read_all(&mut connection, &mut pen, topic, node.incarnation()).unwrap();
+        let damage = read_all(&mut connection, &mut recorder, topic, node.incarnation()).unwrap();
         assert_eq!(damage, DamageCounts::default());
     }
     let (_, start, _) = connection.list_offsets(&deleted.name, 0, -2).unwrap();
     assert!(start > 0, "records are deleted");
-    drop(pen);
+    drop(recorder);
     node.assert_no_panic();
 
     let options = Options { progress_within_ns: Some(PROGRESS_NS), ..Options::default() };

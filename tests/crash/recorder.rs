@@ -10,41 +10,41 @@ const SYNC_EVERY: Duration = Duration::from_millis(100);
 
 /// The clock and the directory that all ledgers of a crash test share.
 #[derive(Clone)]
-pub struct Desk {
+pub struct LedgerDirectory {
     began: Instant,
     ahead: Duration,
     dir: std::path::PathBuf,
 }
 
-impl Desk {
+impl LedgerDirectory {
     /// Starts the clock of a run whose ledgers go to `dir`.
-    pub fn new(dir: &Path) -> Desk {
-        Desk { began: Instant::now(), ahead: Duration::ZERO, dir: dir.to_owned() }
+    pub fn new(dir: &Path) -> LedgerDirectory {
+        LedgerDirectory { began: Instant::now(), ahead: Duration::ZERO, dir: dir.to_owned() }
     }
 
-    /// Returns the desk for a second run in `dir`, the directory of an earlier one, whose ledgers are
+    /// Returns the ledger_dir for a second run in `dir`, the directory of an earlier one, whose ledgers are
     /// kept. The new clock starts a day later than the earlier one, so that all events are in order.
-    pub fn later(dir: &Path) -> Desk {
+    pub fn later(dir: &Path) -> LedgerDirectory {
         let a_day = Duration::from_secs(86_400);
-        Desk { ahead: a_day, ..Desk::new(dir) }
+        LedgerDirectory { ahead: a_day, ..LedgerDirectory::new(dir) }
     }
 
-    /// Returns a desk with the clock of this one for ledgers in `dir`, which are judged
+    /// Returns a ledger_dir with the clock of this one for ledgers in `dir`, which are judged
     /// separately.
-    pub fn beside(&self, dir: &Path) -> Desk {
-        Desk { dir: dir.to_owned(), ..self.clone() }
+    pub fn beside(&self, dir: &Path) -> LedgerDirectory {
+        LedgerDirectory { dir: dir.to_owned(), ..self.clone() }
     }
 
     /// Creates the ledger of the client with the number `client`, and returns its
     /// writer.
-    pub fn pen(&self, client: u16) -> Pen {
+    pub fn recorder(&self, client: u16) -> Recorder {
         let writer = LedgerWriter::create(&self.dir.join(format!("client-{client:05}"))).unwrap();
-        Pen { writer, began: self.began, ahead: self.ahead, client, operation: 0, synced: Instant::now() }
+        Recorder { writer, began: self.began, ahead: self.ahead, client, operation: 0, synced: Instant::now() }
     }
 }
 
 /// Writes the ledger of one client: its requests, their results, and the records in them.
-pub struct Pen {
+pub struct Recorder {
     writer: LedgerWriter,
     began: Instant,
     ahead: Duration,
@@ -53,8 +53,8 @@ pub struct Pen {
     synced: Instant,
 }
 
-impl Pen {
-    /// Returns the number of the client whose requests and responses this pen records.
+impl Recorder {
+    /// Returns the number of the client whose requests and responses this recorder records.
     pub fn client(&self) -> u16 {
         self.client
     }

@@ -12,7 +12,7 @@ use crate::broker_process::BrokerProcess;
 use crate::campaign::{Random, cycles, expect_valid, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{DamageCounts, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
-use crate::recorder::Desk;
+use crate::recorder::LedgerDirectory;
 
 const CASES: usize = 80;
 const SYNC_CASES: usize = 24;
@@ -62,12 +62,12 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
     let (mut random, home) = (Random(seed), tempfile::tempdir().unwrap());
     let ledgers = home.path().join("ledgers");
     std::fs::create_dir(&ledgers).unwrap();
-    let desk = Desk::new(&ledgers);
-    let mut node = BrokerProcess::new(&home.path().join("data"), options, home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(&ledgers);
+    let mut node = BrokerProcess::new(&home.path().join("data"), options, home.path(), &ledger_dir);
     node.start();
     let topic = Topic { name: "inject".to_owned(), number: 1, partitions: 2 };
     assert_eq!(topic.create(&mut FallibleConnection::to(&node.address()).unwrap(), SMALL_SEGMENTS).unwrap(), 0);
-    let load = Load::start(&node, &desk, &topic, LoadShape::FEW, 1, seed);
+    let load = Load::start(&node, &ledger_dir, &topic, LoadShape::FEW, 1, seed);
     let (mut not_started, mut injected) = (0, 0);
     for _ in 0..cycles(in_ci) {
         node.kill(Kind::Kill);
@@ -95,7 +95,7 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
     testkit::pass_time(LOAD_TIME, "the load runs on the broker without faults");
     load.stop();
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
-    let damage = read_all(&mut connection, &mut desk.pen(50_000), &topic, node.incarnation()).unwrap();
+    let damage = read_all(&mut connection, &mut ledger_dir.recorder(50_000), &topic, node.incarnation()).unwrap();
     assert_eq!(damage, DamageCounts::default());
     node.assert_no_panic();
     expect_valid(name, &ledgers, &Options::default());

@@ -30,7 +30,7 @@ mod campaign;
 mod image;
 #[allow(dead_code, reason = "shared with the crash tests, each of the two uses its part")]
 #[path = "../crash/recorder.rs"]
-mod pen;
+mod recorder;
 
 mod admin;
 mod bad_input;

@@ -33,7 +33,7 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use crate::calls::topic_name;
 use crate::cli::ottla;
 use crate::cluster::until;
-use crate::harness::{Broker, Place, unique};
+use crate::harness::{Broker, BrokerPlacement, unique};
 use crate::raw::Connection;
 use crate::tools::output_of;
 
@@ -92,7 +92,7 @@ impl Nodes {
     }
 
     /// Starts `count` nodes like [`Nodes::start`]. `place` returns the place of the node with an id, and more options for it.
-    pub fn start_at(count: i32, place: impl Fn(i32) -> (Place, Vec<String>)) -> Nodes {
+    pub fn start_at(count: i32, place: impl Fn(i32) -> (BrokerPlacement, Vec<String>)) -> Nodes {
         let mut nodes = Nodes(Vec::new());
         for id in 1..=count {
             let (place, more) = place(id);

@@ -1,9 +1,9 @@
 //! Compares `wire` with `kafka-protocol`, the oracle: both must decode valid and damaged bytes to the same messages.
 
 use proptest::prelude::*;
-use wire::{ApiKey, DecodeError, ErrorCode, Reason};
+use wire::{ApiKey, DecodeError, DecodeErrorKind, ErrorCode};
 
-use crate::message_types::{SUBJECTS, Subject, Value};
+use crate::message_types::{MESSAGE_TYPES, MessageType, Value};
 use crate::random::Random;
 
 proptest! {
@@ -11,7 +11,7 @@ proptest! {
 
     #[test]
     fn the_same_bytes_are_the_same_value(seed: u64) {
-        SUBJECTS.iter().for_each(|subject| subject.each(seed, |version, value, _| {
+        MESSAGE_TYPES.iter().for_each(|subject| subject.each(seed, |version, value, _| {
             let ours = (subject.decode)(&value.bytes, version).unwrap();
             assert_eq!(ours.bytes, value.bytes, "{} v{version}: {}", subject.name, value.text);
             if is_beyond(subject, version) {
@@ -24,7 +24,7 @@ proptest! {
 
     #[test]
     fn damaged_bytes_have_the_same_result(seed: u64) {
-        SUBJECTS.iter().for_each(|subject| subject.each(seed, |version, value, random| {
+        MESSAGE_TYPES.iter().for_each(|subject| subject.each(seed, |version, value, random| {
             for _ in 0..if is_beyond(subject, version) { 0 } else { 8 } {
                 let bytes = damage(&value.bytes, random);
                 judge(subject, &bytes, version);
@@ -35,7 +35,7 @@ proptest! {
 
 #[test]
 fn the_oracle_has_all_versions_but_a_few() {
-    for subject in SUBJECTS {
+    for subject in MESSAGE_TYPES {
         let missing = subject.versions.max - subject.oracle_max.min(subject.versions.max);
         let lacks = SAME_FIELDS.contains(&subject.name) || OTHER_FIELDS.contains(&subject.name) || is_own(subject);
         assert_eq!(missing, i16::from(lacks), "{}", subject.name);
@@ -44,7 +44,7 @@ fn the_oracle_has_all_versions_but_a_few() {
 
 #[test]
 fn the_table_of_keys_covers_the_messages() {
-    for subject in SUBJECTS {
+    for subject in MESSAGE_TYPES {
         let known = subject.key.versions().unwrap();
         assert!(known.min == subject.versions.min && known.max >= subject.versions.max, "{}", subject.name);
         for version in known.min..=known.max {
@@ -90,16 +90,16 @@ const OTHER_FIELDS: [&str; 6] = [
     "WriteTxnMarkersRequest",
 ];
 
-fn is_beyond(subject: &Subject, version: i16) -> bool {
+fn is_beyond(subject: &MessageType, version: i16) -> bool {
     version > subject.oracle_max && (OTHER_FIELDS.contains(&subject.name) || is_own(subject))
 }
 
 /// Returns whether the message belongs to an API that only Ottla has.
-fn is_own(subject: &Subject) -> bool {
+fn is_own(subject: &MessageType) -> bool {
     subject.key.0 > ApiKey::OWN_FROM
 }
 
-fn oracle_version(subject: &Subject, version: i16) -> i16 {
+fn oracle_version(subject: &MessageType, version: i16) -> i16 {
     version.min(subject.oracle_max)
 }
 
@@ -119,7 +119,7 @@ fn damage(bytes: &[u8], random: &mut Random) -> Vec<u8> {
     bytes
 }
 
-fn judge(subject: &Subject, bytes: &[u8], version: i16) {
+fn judge(subject: &MessageType, bytes: &[u8], version: i16) {
     let ours = (subject.decode)(bytes, version);
     let oracle = || (subject.oracle)(bytes, oracle_version(subject, version));
     let context = || format!("{} v{version}: {ours:?} of {bytes:?}", subject.name);
@@ -154,18 +154,18 @@ enum OracleExpectation {
 
 fn stricter(error: &DecodeError) -> Option<OracleExpectation> {
     match error.reason {
-        Reason::TrailingBytes if error.field.is_empty() => Some(OracleExpectation::Accepted),
-        Reason::FalseCount => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::TrailingBytes if error.field.is_empty() => Some(OracleExpectation::Accepted),
+        DecodeErrorKind::FalseCount => Some(OracleExpectation::NotCompared),
         // The oracle reads the first five bytes and drops the bits above 32.
-        Reason::LongVarint => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::LongVarint => Some(OracleExpectation::NotCompared),
         // The oracle has no limit for compact strings.
-        Reason::LongString => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::LongString => Some(OracleExpectation::NotCompared),
         // The oracle allows null in all versions if a field is nullable in some.
-        Reason::Null if NULL_IN_LATER_VERSIONS.contains(&error.field) => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::Null if NULL_IN_LATER_VERSIONS.contains(&error.field) => Some(OracleExpectation::NotCompared),
         // The oracle reads every marker except 1 as null.
-        Reason::InvalidMarker => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::InvalidMarker => Some(OracleExpectation::NotCompared),
         // The oracle ignores the size of known tagged fields.
-        Reason::TagTruncated => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::TagTruncated => Some(OracleExpectation::NotCompared),
         _ if in_tagged_field(error) => Some(OracleExpectation::NotCompared),
         _ => None,
     }

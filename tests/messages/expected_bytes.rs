@@ -11,7 +11,7 @@ use wire::messages::envelope::DefaultPrincipalData;
 use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use wire::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
-use wire::{Array, Message, Reader, Reason, Writer};
+use wire::{Array, DecodeErrorKind, Message, Reader, Writer};
 
 fn encoded<'a>(message: &impl Message<'a>, version: i16) -> Vec<u8> {
     let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
@@ -169,7 +169,7 @@ fn a_principal_has_the_bytes_of_kafkas_default_builder() {
     assert_eq!(bytes, [&[0, 0, 5][..], b"User", &[4], b"ann", &[0, 0]].concat());
     assert_eq!(DefaultPrincipalData::from_bytes(&bytes), Ok(principal));
     let reason = |bytes: &[u8]| DefaultPrincipalData::from_bytes(bytes).unwrap_err().reason;
-    assert_eq!(reason(&[&[0, 1], &bytes[2..]].concat()), Reason::UnsupportedVersion);
-    assert_eq!(reason(&[&bytes[..], &[0]].concat()), Reason::TrailingBytes);
-    assert_eq!(reason(&bytes[..1]), Reason::Truncated);
+    assert_eq!(reason(&[&[0, 1], &bytes[2..]].concat()), DecodeErrorKind::UnsupportedVersion);
+    assert_eq!(reason(&[&bytes[..], &[0]].concat()), DecodeErrorKind::TrailingBytes);
+    assert_eq!(reason(&bytes[..1]), DecodeErrorKind::Truncated);
 }

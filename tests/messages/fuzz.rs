@@ -1,15 +1,15 @@
 //! Decodes randomly changed bytes of every message in every version. No input may cause a panic or an allocation. A message that
 //! is accepted must be equal after it was encoded and decoded again.
 
-use crate::counting::counted;
-use crate::message_types::{SUBJECTS, Subject};
+use crate::counting_allocator::counted;
+use crate::message_types::{MESSAGE_TYPES, MessageType};
 use crate::mutate::{Run, mutate};
 use crate::random::Random;
 
 /// Returns every message with each of its versions.
-fn targets() -> Vec<(&'static Subject, i16)> {
-    let versions = |subject: &'static Subject| subject.versions.min..=subject.versions.max;
-    SUBJECTS.iter().flat_map(|subject| versions(subject).map(move |version| (subject, version))).collect()
+fn targets() -> Vec<(&'static MessageType, i16)> {
+    let versions = |subject: &'static MessageType| subject.versions.min..=subject.versions.max;
+    MESSAGE_TYPES.iter().flat_map(|subject| versions(subject).map(move |version| (subject, version))).collect()
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn decode_messages(cases: usize) {
 
 /// Decodes `bytes` as a message, and asserts that this allocates no memory. Returns whether the bytes are valid; if so, the
 /// message must be equal after it was encoded and decoded again.
-fn judge(subject: &Subject, version: i16, bytes: &[u8]) -> bool {
+fn judge(subject: &MessageType, version: i16, bytes: &[u8]) -> bool {
     let (accepted, allocations) = counted(|| (subject.accepts)(bytes, version));
     assert_eq!(allocations, 0, "{} v{version}: a reader allocates nothing", subject.name);
     if accepted {

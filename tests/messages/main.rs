@@ -3,7 +3,7 @@
 #[macro_use]
 extern crate testkit;
 
-mod counting;
+mod counting_allocator;
 mod debug_text;
 mod differential;
 mod expected_bytes;

@@ -11,7 +11,7 @@ use super::random::Random;
 use super::values::Generate;
 
 /// A request or response to test, with functions that generate and decode it.
-pub struct Subject {
+pub struct MessageType {
     pub name: &'static str,
     pub key: ApiKey,
     pub versions: Versions,
@@ -53,7 +53,7 @@ impl Value {
     }
 }
 
-impl Subject {
+impl MessageType {
     /// Calls `check` with each version of the message, a random message in that version, and the generator of random numbers,
     /// which `seed` determines.
     pub fn each(&self, seed: u64, mut check: impl FnMut(i16, Value, &mut Random)) {
@@ -68,7 +68,7 @@ impl Subject {
 macro_rules! subjects {
     (kafka { $($module:ident::$name:ident)* } ottla { $($own_module:ident::$own:ident)* }) => {
         &[
-            $(Subject {
+            $(MessageType {
                 oracle_max: theirs::$name::VERSIONS.max,
                 oracle: |bytes, version| {
                     let message = theirs::$name::decode(&mut Bytes::copy_from_slice(bytes), version);
@@ -80,7 +80,7 @@ macro_rules! subjects {
         ]
     };
     (@without_oracle $module:ident::$name:ident) => {
-        Subject {
+        MessageType {
             name: stringify!($name),
             key: <ours::$module::$name as Api>::API_KEY,
             versions: <ours::$module::$name as Api>::VERSIONS,
@@ -97,7 +97,7 @@ macro_rules! subjects {
     };
 }
 
-pub const SUBJECTS: &[Subject] = subjects! { kafka {
+pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     add_offsets_to_txn::AddOffsetsToTxnRequest
     add_offsets_to_txn::AddOffsetsToTxnResponse
     add_partitions_to_txn::AddPartitionsToTxnRequest

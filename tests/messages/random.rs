@@ -5,19 +5,19 @@ use std::sync::LazyLock;
 /// A small generator of random numbers that a seed determines (xorshift64*).
 pub struct Random {
     state: u64,
-    pub words: &'static Words,
+    pub words: &'static ValuePool,
 }
 
 /// The strings, ids and records that random messages contain. With those of a running broker, messages can name its topics.
-pub struct Words {
+pub struct ValuePool {
     pub strings: Vec<&'static str>,
     /// The ids of known topics, for random messages. The zero id and an unknown id are used too.
     pub ids: Vec<[u8; 16]>,
     pub records: Vec<&'static [u8]>,
 }
 
-/// Words for random messages that are not sent to a broker: some strings and record data, and no topic ids.
-static PLAIN: LazyLock<Words> = LazyLock::new(|| Words {
+/// ValuePool for random messages that are not sent to a broker: some strings and record data, and no topic ids.
+static PLAIN: LazyLock<ValuePool> = LazyLock::new(|| ValuePool {
     strings: vec!["", "a", "orders", "Bücher", LONG],
     ids: Vec::new(),
     records: vec![b"", b"batch", LONG.as_bytes()],
@@ -28,7 +28,7 @@ impl Random {
         Random::with_words(seed, &PLAIN)
     }
 
-    pub fn with_words(seed: u64, words: &'static Words) -> Random {
+    pub fn with_words(seed: u64, words: &'static ValuePool) -> Random {
         // The finalizer of SplitMix64 makes the numbers of neighbouring seeds differ.
         let mixed = (seed ^ seed >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -1,10 +1,10 @@
-//! [`Hosts`]: the client addresses that an ACL is about.
+//! [`AclHosts`]: the client addresses that an ACL is about.
 
 use std::net::IpAddr;
 
 /// The client addresses that an ACL is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hosts {
+pub enum AclHosts {
     /// The addresses of all clients.
     Any,
     /// The addresses that share their first bits with `address`. A single address shares all of them.
@@ -18,43 +18,43 @@ pub enum Hosts {
     None,
 }
 
-impl Hosts {
+impl AclHosts {
     /// Parses the host of an ACL: `*`, an IP address, or a range such as `10.0.0.0/8`.
-    pub fn parse(text: &str) -> Hosts {
+    pub fn parse(text: &str) -> AclHosts {
         if text == "*" {
-            return Hosts::Any;
+            return AclHosts::Any;
         }
         let (address, bits) = match text.split_once('/') {
             Some((address, bits)) => (address, Some(bits)),
             None => (text, None),
         };
-        let Ok(address) = address.parse::<IpAddr>() else { return Hosts::None };
+        let Ok(address) = address.parse::<IpAddr>() else { return AclHosts::None };
         let most = if address.is_ipv4() { 32 } else { 128 };
         match bits.map_or(Some(most), |bits| bits.parse().ok()) {
             // A client never has an IPv4 address in the form of IPv6, see `contains`.
-            Some(bits) if bits == most => Hosts::of(address.to_canonical()),
-            Some(bits) if bits < most => Hosts::Range { address, bits },
-            _ => Hosts::None,
+            Some(bits) if bits == most => AclHosts::of(address.to_canonical()),
+            Some(bits) if bits < most => AclHosts::Range { address, bits },
+            _ => AclHosts::None,
         }
     }
 
-    fn of(address: IpAddr) -> Hosts {
-        Hosts::Range { address, bits: if address.is_ipv4() { 32 } else { 128 } }
+    fn of(address: IpAddr) -> AclHosts {
+        AclHosts::Range { address, bits: if address.is_ipv4() { 32 } else { 128 } }
     }
 
     /// Returns whether the ACL is about clients at `host`. An IPv4 address must not be in the form of IPv6.
     pub fn contains(&self, host: IpAddr) -> bool {
         match (self, host) {
-            (Hosts::Any, _) => true,
-            (Hosts::Range { address: IpAddr::V4(address), bits }, IpAddr::V4(host)) => {
+            (AclHosts::Any, _) => true,
+            (AclHosts::Range { address: IpAddr::V4(address), bits }, IpAddr::V4(host)) => {
                 let differing = address.to_bits() ^ host.to_bits();
                 differing.leading_zeros() >= u32::from(*bits)
             }
-            (Hosts::Range { address: IpAddr::V6(address), bits }, IpAddr::V6(host)) => {
+            (AclHosts::Range { address: IpAddr::V6(address), bits }, IpAddr::V6(host)) => {
                 let differing = address.to_bits() ^ host.to_bits();
                 differing.leading_zeros() >= u32::from(*bits)
             }
-            (Hosts::Range { .. } | Hosts::None, _) => false,
+            (AclHosts::Range { .. } | AclHosts::None, _) => false,
         }
     }
 }
@@ -84,7 +84,7 @@ mod tests {
             ("10.0.0.0/", "10.0.0.0", false),
             ("", "10.0.0.0", false),
         ] {
-            assert_eq!(Hosts::parse(text).contains(host.parse().unwrap()), contains, "{text} {host}");
+            assert_eq!(AclHosts::parse(text).contains(host.parse().unwrap()), contains, "{text} {host}");
         }
     }
 }

@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::acl::{Acl, EVERY_NAME, Resource};
-use crate::acl_hosts::Hosts;
+use crate::acl_hosts::AclHosts;
 use crate::acl_types::{Operation, Pattern, Permission, ResourceType};
 use crate::client_identity::Client;
 
@@ -32,7 +32,7 @@ struct SortedAcls(Vec<IndexedAcl>);
 #[derive(Debug, Clone)]
 struct IndexedAcl {
     acl: Arc<Acl>,
-    hosts: Hosts,
+    hosts: AclHosts,
     /// The bits of the operations that the ACL allows or denies, also those that it only implies.
     operations: i32,
 }
@@ -182,7 +182,7 @@ impl IndexedAcl {
             (Permission::Allow, Operation::AlterConfigs) => Operation::DescribeConfigs.bit(),
             _ => 0,
         };
-        IndexedAcl { hosts: Hosts::parse(&acl.host), operations: acl.operation.bit() | implied, acl }
+        IndexedAcl { hosts: AclHosts::parse(&acl.host), operations: acl.operation.bit() | implied, acl }
     }
 
     fn key(&self) -> (ResourceType, Pattern, &[u8]) {

@@ -24,7 +24,7 @@ mod principal;
 
 pub use acl::{Acl, Resource};
 pub use acl_filter::{AclFilter, PatternFilter};
-pub use acl_hosts::Hosts;
+pub use acl_hosts::AclHosts;
 pub use acl_index::AclIndex;
 pub use acl_types::{Operation, Pattern, Permission, ResourceType, UnknownAclValue};
 pub use authorizer::{Authorizer, Decision, Settings};

@@ -1,4 +1,4 @@
-//! The contract between the table of APIs and the handlers: a handler receives a [`Call`] and returns [`Handled`].
+//! The contract between the table of APIs and the handlers: a handler receives a [`Call`] and returns [`HandlerResult`].
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
@@ -18,7 +18,10 @@ use security::listeners::audience::ListenerAudience;
 use security::quotas::{CachedLimits, ClientLimits, MutationQuota, throttle_time};
 use wire::messages::fetch::FetchResponse;
 use wire::messages::node_state::NodeStateRequest;
-use wire::{Api as _, ApiKey, Cut, DecodeError, Encoded, Message, Reader, RequestHeader, Response, Text, Versions};
+use wire::{
+    Api as _, ApiKey, DecodeError, EncodedResponseInfo, Message, Reader, RecordsHole, RequestHeader, Response, Text,
+    Versions,
+};
 
 use crate::clients::software::ClientSoftware;
 use crate::node::Node;
@@ -51,7 +54,7 @@ pub struct Api {
 #[derive(Clone, Copy)]
 pub enum Handler {
     /// A function that decodes the body of one request and handles the request.
-    PerRequest(fn(&Call<'_>, Reader<'_>, &mut Outbox) -> Result<Handled, DecodeError>),
+    PerRequest(fn(&Call<'_>, Reader<'_>, &mut Outbox) -> Result<HandlerResult, DecodeError>),
     /// The Produce handler, which appends the requests of a whole turn together.
     PerTurn,
 }
@@ -147,7 +150,7 @@ impl Connection {
 }
 
 /// The result of a request handler: the response is written, or follows later.
-pub enum Handled {
+pub enum HandlerResult {
     /// The response is in the outbox, from which the connection sends it.
     Done,
     /// The response follows when the future completes. Until then, later requests of the connection wait.
@@ -235,15 +238,15 @@ impl Call<'_> {
     }
 }
 
-impl Handled {
+impl HandlerResult {
     /// Lets the response follow later: waits for the future `work`, then calls the function that it returned, which writes the
     /// response.
-    pub fn later<F, W>(work: F) -> Handled
+    pub fn later<F, W>(work: F) -> HandlerResult
     where
         F: Future<Output = W> + 'static,
         W: FnOnce(&mut Outbox) + 'static,
     {
-        Handled::Later(Box::pin(async move { LateResponse::Write(Box::new(work.await)) }))
+        HandlerResult::Later(Box::pin(async move { LateResponse::Write(Box::new(work.await)) }))
     }
 }
 
@@ -322,8 +325,8 @@ impl Responder {
         response: &R,
         files: impl IntoIterator<Item = FileSlice>,
     ) {
-        let (mut bytes, mut encoded) = (0, Encoded::default());
-        let encode = |out: &mut Vec<u8>, cuts: &mut Vec<Cut>| {
+        let (mut bytes, mut encoded) = (0, EncodedResponseInfo::default());
+        let encode = |out: &mut Vec<u8>, cuts: &mut Vec<RecordsHole>| {
             let start = out.len();
             encoded = wire::encode_response(out, cuts, self.correlation_id, self.version, response);
             bytes = frame_bytes(&out[start..]);

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use wire::messages::sasl_authenticate::SaslAuthenticateRequest;
 use wire::{Api as _, ApiKey, RequestHeader};
 
-use crate::call::{Connection, Handled};
+use crate::call::{Connection, HandlerResult};
 use crate::node::Node;
 
 /// Decides whether the request in `frame` is served now.
@@ -144,11 +144,17 @@ pub fn note_handshake(node: &Node, address: IpAddr, listener: usize, reason: &st
 }
 
 /// Handles a message without a header, as old clients send them (KIP-43).
-pub fn take_message(node: &Node, connection: &Connection, view: &View, message: &[u8], outbox: &mut Outbox) -> Handled {
+pub fn take_message(
+    node: &Node,
+    connection: &Connection,
+    view: &View,
+    message: &[u8],
+    outbox: &mut Outbox,
+) -> HandlerResult {
     match accept(node, connection, view, message) {
         Ok(answer) => {
             outbox.push_frame(&answer.message);
-            Handled::Done
+            HandlerResult::Done
         }
         // Such clients understand no error.
         Err(refusal) => refuse(node, connection, refusal.reason, |_| {}),
@@ -161,10 +167,10 @@ pub fn refuse(
     connection: &Connection,
     reason: String,
     write: impl FnOnce(&mut Outbox) + 'static,
-) -> Handled {
+) -> HandlerResult {
     let delay =
         node.security.authentication.at(connection.listener).map(|listener| listener.failure_delay).unwrap_or_default();
-    Handled::Later(Box::pin(async move {
+    HandlerResult::Later(Box::pin(async move {
         sleep(delay).await;
         LateResponse::WriteAndClose(Box::new(write), reason.into())
     }))

@@ -16,7 +16,7 @@ use security::Security;
 
 use crate::clients::Clients;
 use crate::log_levels::LogLevels;
-use crate::pools::Pools;
+use crate::pools::ThreadPools;
 
 /// The parts of a node that its request handlers share.
 pub struct Node {
@@ -27,7 +27,7 @@ pub struct Node {
     /// The source of random numbers, for ids.
     pub rng: Rng,
     /// The threads for work that must not block an event loop.
-    pub pools: Pools,
+    pub pools: ThreadPools,
     /// The hosted partitions, their log directories and their replication.
     pub partitions: Partitions,
     /// The coordinators of groups and transactions.

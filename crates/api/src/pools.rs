@@ -1,4 +1,4 @@
-//! [`Pools`]: the threads on which requests do what must not block an event loop.
+//! [`ThreadPools`]: the threads on which requests do what must not block an event loop.
 
 use std::io;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use net::{BLOCKING_CALLS_MAX, BlockingPool};
 const THREADS_PER_POOL: usize = 2;
 
 /// The thread pools of a node, and the queues through which requests use them.
-pub struct Pools {
+pub struct ThreadPools {
     /// The threads for work that blocks on the disk or takes long.
     pub general: Arc<Pool>,
     /// The queue through which requests run blocking work on `general`.
@@ -20,15 +20,15 @@ pub struct Pools {
     pub disk_lookups: BlockingPool,
 }
 
-impl Pools {
+impl ThreadPools {
     /// Starts the threads.
     ///
     /// # Errors
     /// The operating system refuses another thread.
-    pub fn start() -> io::Result<Pools> {
+    pub fn start() -> io::Result<ThreadPools> {
         let general = Arc::new(Pool::new("pool", THREADS_PER_POOL)?);
         let lookups = Arc::new(Pool::new("look-up", THREADS_PER_POOL)?);
-        Ok(Pools {
+        Ok(ThreadPools {
             blocking_work: BlockingPool::new(&general, BLOCKING_CALLS_MAX),
             page_cache_queries: BlockingPool::new(&general, 1),
             disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),

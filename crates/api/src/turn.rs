@@ -22,7 +22,7 @@ use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
-use crate::call::{Api, Call, CallAuthorization, Connection, Handled, Handler};
+use crate::call::{Api, Call, CallAuthorization, Connection, Handler, HandlerResult};
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
 use crate::handlers::records::produce::{BatchContext, ProduceTurn};
@@ -159,8 +159,8 @@ impl<'f> TurnState<'_, 'f> {
             if admission == LoginGate::Message {
                 frames.next();
                 match login::take_message(self.node, self.connection, self.view, frame, outbox) {
-                    Handled::Done => continue,
-                    Handled::Later(wait) => return Ok(TurnResult::Parked(wait)),
+                    HandlerResult::Done => continue,
+                    HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
                 }
             }
             let request = self.decode(frame);
@@ -179,8 +179,8 @@ impl<'f> TurnState<'_, 'f> {
             };
             requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
             match self.handle(frame, &header, body, outbox)? {
-                Handled::Done => {}
-                Handled::Later(wait) => return Ok(TurnResult::Parked(wait)),
+                HandlerResult::Done => {}
+                HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
             }
         }
         // Produce requests at the end of the turn borrow the read buffer, so they can't stay for the next turn.
@@ -226,12 +226,12 @@ impl<'f> TurnState<'_, 'f> {
         header: &RequestHeader<'f>,
         body: Reader<'f>,
         outbox: &mut Outbox,
-    ) -> Result<Handled, CloseReason> {
+    ) -> Result<HandlerResult, CloseReason> {
         let api = self.find(header);
         // NodeState itself responds with the reason, for the operator of the other node.
         if api.is_some_and(|api| api.is_for_nodes && api.key != NodeStateRequest::API_KEY) {
             let Connection { listener, peer, .. } = self.connection;
-            self.node.cluster.peer_admission.check(*listener, peer.ip(), self.view.image())?;
+            self.node.cluster.peer_admission.check(*listener, peer.ip(), self.view.image()).map_err(|refusal| refusal.to_string())?;
         }
         let client_id = header.client_id.unwrap_or_default().to_str();
         let call = Call {
@@ -262,7 +262,7 @@ impl<'f> TurnState<'_, 'f> {
         frame: &[u8],
         body: Reader<'f>,
         outbox: &mut Outbox,
-    ) -> Result<Handled, CloseReason> {
+    ) -> Result<HandlerResult, CloseReason> {
         let header = call.header;
         if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.borrow().is_active {
             // The active controller authorizes the request, with the client's principal from the envelope (KIP-590).
@@ -271,14 +271,14 @@ impl<'f> TurnState<'_, 'f> {
         match api.map(|api| api.handler) {
             Some(Handler::PerRequest(handle)) => {
                 if cluster_authorization::refuses(call, outbox) {
-                    return Ok(Handled::Done);
+                    return Ok(HandlerResult::Done);
                 }
                 handle(call, body, outbox).map_err(|error| invalid_body(header, &error))
             }
             // A newer client can't know our versions yet, so it gets them with the error and tries again (KIP-511).
             _ if header.api_key == ApiKey::API_VERSIONS.0 => {
                 api_versions::reject_version(table::TABLE, header, outbox);
-                Ok(Handled::Done)
+                Ok(HandlerResult::Done)
             }
             _ => Err(not_served(header, self.audience())),
         }
@@ -338,10 +338,10 @@ impl TurnState<'_, '_> {
 }
 
 /// Forwards a request to the active controller, because this node doesn't have it.
-fn forward(call: &Call<'_>, frame: &[u8]) -> Handled {
+fn forward(call: &Call<'_>, frame: &[u8]) -> HandlerResult {
     let (node, request) = (Arc::clone(call.node), frame.to_vec());
     let (client, responder, api) = (call.connection.forwarded(), call.responder(), ApiKey(call.header.api_key));
-    Handled::Later(Box::pin(async move {
+    HandlerResult::Later(Box::pin(async move {
         match node.cluster.peers.forward(&request, &client).await {
             Ok(response) => LateResponse::write(move |outbox| responder.pass_on(api, &response, outbox)),
             Err(error) => LateResponse::Close(format!("no active controller took a request: {error}").into()),

@@ -11,7 +11,7 @@ mod overridden_settings;
 mod stray_logs;
 mod system;
 
-use config::{Config, Loaded};
+use config::{Config, LoadedConfig};
 use host::Disk;
 
 use crate::start::{Options, sources};
@@ -24,7 +24,7 @@ pub fn examine(options: &Options) -> Vec<Finding> {
     let loaded = sources(&disk, options).and_then(|sources| Ok(Config::load(&sources)?));
     let mut findings = Vec::new();
     match loaded {
-        Ok(Loaded { config, warnings }) => {
+        Ok(LoadedConfig { config, warnings }) => {
             let source =
                 options.config_file.as_ref().map_or("the defaults".to_owned(), |file| file.display().to_string());
             findings.push(Finding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));

@@ -17,6 +17,6 @@ pub use cluster::membership::cluster_error::ClusterError;
 pub use net::notify;
 pub use running_node::RunningNode;
 pub use security::authentication::{NodeLogin, ScramUser};
-pub use security::encryption::ServeTls;
+pub use security::encryption::ServeCertificateOptions;
 pub use start::error::StartError;
 pub use start::{Options, PARTITION_SERIES_MAX, start};

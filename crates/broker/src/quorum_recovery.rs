@@ -42,7 +42,7 @@ pub enum RecoveryError {
 pub fn recover(data: &Path) -> Result<RecoveredQuorum, RecoveryError> {
     let disk = Disk::real();
     let _lock = disk.lock_dir(data).map_err(|source| RecoveryError::Lock { path: data.to_path_buf(), source })?;
-    let quorum::Recovered { node, cluster, lost, unconfirmed, .. } =
+    let quorum::QuorumRecoveryResult { node, cluster, lost, unconfirmed, .. } =
         quorum::recover(&disk.private(), &data.join(METADATA), random_id(&Rng::os()))?;
     Ok(RecoveredQuorum { node, cluster, lost: lost.iter().map(|voter| voter.node).collect(), unconfirmed })
 }

@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering;
 use api::node::Node;
 use cluster::control::ControllerThread;
 use cluster::membership::cluster_error::ClusterError;
-use coordinator_runtime::groups::CoordinatorsThread;
-use coordinator_runtime::transactions::TransactionsThread;
+use coordinator_runtime::groups::GroupCoordinatorThreads;
+use coordinator_runtime::transactions::TransactionCoordinatorThreads;
 use host::{DirLock, absolute};
 use metadata::Image;
 use net::http::HttpServer;
@@ -26,9 +26,9 @@ use crate::threads::log_maintenance::LogMaintenanceThreads;
 /// The threads of the coordinators.
 pub struct CoordinatorThreads {
     /// The threads of the group coordinators.
-    pub(crate) groups: CoordinatorsThread,
+    pub(crate) groups: GroupCoordinatorThreads,
     /// The threads of the transaction coordinators.
-    pub(crate) transactions: TransactionsThread,
+    pub(crate) transactions: TransactionCoordinatorThreads,
 }
 
 /// A running node that serves clients until [`RunningNode::shutdown`].

@@ -25,12 +25,12 @@ use std::time::Duration;
 
 use cluster::peers::reports::isr_changes;
 use cluster::peers::{IsrChange, IsrChangeResults as Alterations};
-use config::{Replication, TopicConfig};
+use config::{ReplicationConfig, TopicConfig};
 use host::{Clock, Pool, Rng};
 use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
 use metrics::Metrics;
-use partitions::fetch::LeaderSide;
+use partitions::fetch::LeaderFetchContext;
 use partitions::hosting::ReplicaIntegrity;
 use partitions::log_dirs::Trash;
 use partitions::partition::{FlushQueue, IsrChangeQueue, RetiredLog, TopicSettings};
@@ -38,24 +38,24 @@ use partitions::replica_fetcher::{FollowedPartition, FollowerAppender};
 use partitions::view::{HostedPartition, HostedTopic, View};
 use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{LastStop, Log, LogConfig, LogDir, SyncedTopics};
+use storage::{LastShutdown, Log, LogConfig, LogDir, SyncedTopics};
 use wire::messages::fetch::FetchRequest;
 
-pub use crate::start::bootstrap_decision::{Membership, NO_ANSWER, NodeState, Step};
+pub use crate::start::bootstrap_decision::{BootstrapStep, Membership, NO_ANSWER, NodeState};
 pub use cluster::membership::join_decision::JoinError;
 use follower::SimulatedFetchers;
 use leader::FollowerFetchSessions;
 pub use leader::{LeaderAnswer, ParkedFetch};
-pub use log_writes::UnacknowledgedBatch as Appended;
+pub use log_writes::UnacknowledgedBatch;
 pub use partitions::partition::Partition;
 pub use partitions::replica_fetcher::PartitionKey;
-pub use rejoin::{Origin, Place, worth_asking};
-pub use startup::{Admissions, JoinRequest, StartedNode, StartingNode};
+pub use rejoin::{RejoinOutcome, SimulatedOrigin, worth_asking};
+pub use startup::{JoinRequest, NodeAdmissions, StartedNode, StartingNode};
 
 /// The replicas on one simulated broker.
-pub struct Replicas {
+pub struct SimulatedReplicas {
     view: View,
-    copier: FollowerAppender,
+    appender: FollowerAppender,
     integrity: ReplicaIntegrity,
     /// `true` once the logs were opened for the first time.
     is_open: bool,
@@ -74,17 +74,17 @@ pub struct Replicas {
 /// The shortest time between two searches for followers that have fallen behind.
 const PAUSE: Duration = Duration::from_millis(200);
 
-impl Replicas {
+impl SimulatedReplicas {
     /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag` is out of sync.
     /// `dir` is the log directory, with the way in which the last process stopped.
-    pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastStop), clock: Clock, max_lag: Duration) -> Replicas {
+    pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastShutdown), clock: Clock, max_lag: Duration) -> SimulatedReplicas {
         let (metrics, flush_pool) = (Metrics::new(clock), Arc::new(Pool::inline()));
         let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
-        let settings = Replication { max_lag, ..Replication::default() };
+        let settings = ReplicationConfig { max_lag, ..ReplicationConfig::default() };
         let trash = Trash::new(dir.0.disk().clone(), Arc::new(Pool::inline()));
-        Replicas {
+        SimulatedReplicas {
             view: View::default(),
-            copier: FollowerAppender { this, settings, trash, throttles: Arc::default(), metrics },
+            appender: FollowerAppender { this, settings, trash, throttles: Arc::default(), metrics },
             integrity: ReplicaIntegrity::read(this, [dir]),
             is_open: false,
             _flush_pool: flush_pool,
@@ -126,7 +126,7 @@ impl Replicas {
             for (index, partition) in topic.partitions() {
                 let open_already = before.topic_by_id(topic.id).and_then(|hosted| hosted.open_partition(index));
                 partitions.push(match open_already {
-                    _ if !partition.replicas.contains(&self.copier.this) => HostedPartition::Elsewhere,
+                    _ if !partition.replicas.contains(&self.appender.this) => HostedPartition::Elsewhere,
                     Some(open) => HostedPartition::Open(Arc::clone(open)),
                     None => {
                         let log = open((topic.id, index), &topic.name, Arc::clone(settings.log()))?;
@@ -149,7 +149,7 @@ impl Replicas {
 
     /// Applies the leaders, epochs and replicas of a topic's partitions, and begins to copy those that have a new leader elsewhere.
     fn follow_leaders(&mut self, before: &View, topic: Uuid) {
-        let (this, now) = (self.copier.this, self.now());
+        let (this, now) = (self.appender.this, self.now());
         let (Some(hosted), Some(next)) = (self.view.topic_by_id(topic), self.view.image().topic_by_id(topic)) else {
             return;
         };
@@ -166,7 +166,7 @@ impl Replicas {
             let is_new = earlier.is_none_or(|earlier| earlier.leader_epoch != metadata.leader_epoch);
             if let Some(leader) = metadata.leader.filter(|leader| is_new && *leader != this) {
                 let damaged = partition.drop_damage(metadata, this);
-                damaged.into_iter().for_each(|path| self.copier.trash.add(path, now));
+                damaged.into_iter().for_each(|path| self.appender.trash.add(path, now));
                 self.leaders.follow(FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch));
             }
         }
@@ -189,7 +189,7 @@ impl Replicas {
 
     /// Describes the logs of the partitions without a leader.
     pub fn leaderless_logs(&self) -> ReplicaLogs {
-        self.integrity.doubts().leaderless_logs(&self.view, self.copier.this)
+        self.integrity.doubts().leaderless_logs(&self.view, self.appender.this)
     }
 
     /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory does. `settings`
@@ -202,7 +202,7 @@ impl Replicas {
             if !planted::is(Bug::MovedLogsForgetFollowers) {
                 moved.continue_from(open);
             }
-            moved.follow(topic.partition(open.index())?, self.copier.this, self.now());
+            moved.follow(topic.partition(open.index())?, self.appender.this, self.now());
             Some(HostedPartition::Open(moved))
         };
         let moved = self.view.topics().filter_map(|hosted| {
@@ -222,7 +222,7 @@ impl Replicas {
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.
     pub fn compact(&self, rng: &Rng) -> bool {
-        log_writes::compact(&self.view, &self.copier, rng)
+        log_writes::compact(&self.view, &self.appender, rng)
     }
 
     /// Returns the cluster metadata that are in force.
@@ -233,21 +233,21 @@ impl Replicas {
     /// Returns the fetches that are due, with their leaders and numbers. `new_number` returns the number of a request.
     pub fn next_fetches(&mut self, new_number: impl FnMut() -> u64) -> Vec<(BrokerId, u64, FetchRequest<'static>)> {
         let epoch = self.broker_epoch();
-        self.leaders.next_fetches(&self.copier, epoch, new_number)
+        self.leaders.next_fetches(&self.appender, epoch, new_number)
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
     pub fn fetched(&mut self, number: u64, answer: &LeaderAnswer) {
-        self.leaders.fetched(&self.copier, number, answer);
+        self.leaders.fetched(&self.appender, number, answer);
     }
 
-    /// Begins to serve a fetch of a follower. [`Replicas::answer`] returns the response.
+    /// Begins to serve a fetch of a follower. [`SimulatedReplicas::answer`] returns the response.
     ///
     /// # Errors
     /// The response, if the fetch doesn't fit its session.
     pub fn park(&mut self, request: &FetchRequest<'_>) -> Result<ParkedFetch, LeaderAnswer> {
-        let (id, clock) = (self.copier.this, self.copier.clock().clone());
-        let leader = LeaderSide { id, clock, throttles: Arc::clone(&self.copier.throttles) };
+        let (id, clock) = (self.appender.this, self.appender.clock().clone());
+        let leader = LeaderFetchContext { id, clock, throttles: Arc::clone(&self.appender.throttles) };
         self.sessions.park(&self.view, leader, request)
     }
 
@@ -256,7 +256,7 @@ impl Replicas {
         leader::answer(&self.view, fetch, is_expired)
     }
 
-    /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to [`Replicas::altered`].
+    /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to [`SimulatedReplicas::altered`].
     pub fn next_alterations(&mut self) -> Option<AlterPartitions> {
         if !self.requested.is_empty() {
             return None;
@@ -264,15 +264,15 @@ impl Replicas {
         let mut partitions = match pin!(self.alterations.take()).poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(queued) => queued,
             Poll::Pending if self.now() >= self.next_look => {
-                self.next_look = self.now() + (self.copier.settings.max_lag / 2).max(PAUSE);
+                self.next_look = self.now() + (self.appender.settings.max_lag / 2).max(PAUSE);
                 open_partitions(&self.view).filter(|partition| partition.is_led_here()).collect()
             }
             Poll::Pending => return None,
         };
         partitions.sort_by_key(|partition| (partition.topic_id(), partition.index()));
-        self.requested = isr_changes::wanted(partitions, self.view.image(), self.copier.settings.max_lag, self.now());
+        self.requested = isr_changes::wanted(partitions, self.view.image(), self.appender.settings.max_lag, self.now());
         (!self.requested.is_empty())
-            .then(|| isr_changes::intent(&self.requested, self.copier.this, self.broker_epoch()))
+            .then(|| isr_changes::intent(&self.requested, self.appender.this, self.broker_epoch()))
     }
 
     /// Tells the leaders the results of their latest request; `None` if no controller has answered.
@@ -298,11 +298,11 @@ impl Replicas {
 
     /// Returns the epoch of this broker's registration; -1 if the metadata don't have it.
     fn broker_epoch(&self) -> i64 {
-        self.view.image().broker(self.copier.this).map_or(-1, |broker| broker.epoch)
+        self.view.image().broker(self.appender.this).map_or(-1, |broker| broker.epoch)
     }
 
     fn now(&self) -> Duration {
-        self.copier.clock().monotonic()
+        self.appender.clock().monotonic()
     }
 }
 

@@ -26,7 +26,7 @@ use access::Authorizer;
 use api::clients::Clients;
 use api::log_levels::LogLevels;
 use api::node::{Node, random_id};
-use api::pools::Pools;
+use api::pools::ThreadPools;
 use api::turn::RequestService;
 use arc_swap::ArcSwap;
 use cluster::Cluster;
@@ -38,7 +38,7 @@ use cluster::membership::peer_admission::PeerAdmission;
 use cluster::membership::pending_nodes::PendingNodes;
 use cluster::peers::{BrokerLifecycle, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIds;
-use config::{Authorization, Config, Sources};
+use config::{Authorization, Config, StartupSources};
 use coordinator_runtime::Coordinators;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
@@ -66,7 +66,7 @@ use error::StartError;
 use kafka_replacement::KafkaRole;
 use replication::{BrokerRoutes, replication_parts};
 use security::authentication::{JwksThread, NodeLogin, ScramUser, TokenSecrets};
-use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeTls};
+use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeCertificateOptions};
 use security::listeners::insecure::{self, ListenerProtection};
 use security::quotas::Quotas;
 use sockets::ListeningSockets;
@@ -110,7 +110,7 @@ pub struct Options {
     pub durable: bool,
     /// The certificate with which the broker encrypts all listeners whose protocol is PLAINTEXT (`--tls`, `--tls-cert`); `None`
     /// leaves the listeners as configured.
-    pub tls: Option<ServeTls>,
+    pub tls: Option<ServeCertificateOptions>,
     /// `true` to demand a login by SASL at all listeners (`--login`).
     pub authenticate: bool,
     /// The user and the password with which this node logs in at others, and others at it (`--as`, `--password-file`); `None` without
@@ -255,14 +255,14 @@ fn metrics_server(address: &str, observed: &Arc<MonitoredNode>) -> Result<HttpSe
 }
 
 /// Reads the configuration file, and collects the settings from all options.
-pub fn sources(disk: &Disk, options: &Options) -> Result<Sources, StartError> {
+pub fn sources(disk: &Disk, options: &Options) -> Result<StartupSources, StartError> {
     let read = |path: &PathBuf| {
         let bytes = disk.read(path).map_err(|source| StartError::ConfigFile { path: path.clone(), source })?;
         let name = path.display().to_string();
         let text = config::read_text(&name, &bytes)?;
         Ok::<_, StartError>((name, text))
     };
-    Ok(Sources {
+    Ok(StartupSources {
         file: options.config_file.as_ref().map(read).transpose()?,
         environment: options.environment.clone(),
         reads_environment: options.reads_environment,
@@ -374,7 +374,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
     let Credentials { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
         open_credentials((&disk, &config, &rng, &clock), options, placement, addresses, stored, &published)?;
-    let pools = Pools::start().map_err(StartError::Threads)?;
+    let pools = ThreadPools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
     let (replication, BrokerRoutes { to_coordinators: route, to_replicas, to_audit_topic }) =
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);

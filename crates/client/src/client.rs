@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use host::{Clock, Rng};
-use net::outgoing::{Backoff, ConnectOptions, Connection, Protection, ResponseFrame};
+use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, Connection, ResponseFrame};
 use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
@@ -113,7 +113,7 @@ impl Client {
     /// # Errors
     /// The addresses are invalid, or no broker responds at any of them.
     pub async fn connect_with(bootstrap: &str, config: ClientConfig) -> Result<Client, ClientError> {
-        Client::connect_any(bootstrap, config, Protection::default()).await
+        Client::connect_any(bootstrap, config, ClientSecurity::default()).await
     }
 
     /// Connects to a cluster whose listeners are encrypted (`security.protocol=SSL`). `bootstrap` has the addresses of some of
@@ -123,7 +123,7 @@ impl Client {
     /// The addresses are invalid, or no broker responds at any of them. If a handshake fails, the text of the error names the
     /// cause, such as a certificate that has expired.
     pub async fn connect_tls(bootstrap: &str, config: ClientConfig, tls: Tls) -> Result<Client, ClientError> {
-        Client::connect_any(bootstrap, config, Protection { tls: Some(tls), sasl: None }).await
+        Client::connect_any(bootstrap, config, ClientSecurity { tls: Some(tls), sasl: None }).await
     }
 
     /// Connects to a cluster whose listeners demand a login. `tls` encrypts the connections (`security.protocol=SASL_SSL`); without it,
@@ -137,10 +137,14 @@ impl Client {
         login: Sasl,
         tls: Option<Tls>,
     ) -> Result<Client, ClientError> {
-        Client::connect_any(bootstrap, config, Protection { tls, sasl: Some(login) }).await
+        Client::connect_any(bootstrap, config, ClientSecurity { tls, sasl: Some(login) }).await
     }
 
-    async fn connect_any(bootstrap: &str, config: ClientConfig, protection: Protection) -> Result<Client, ClientError> {
+    async fn connect_any(
+        bootstrap: &str,
+        config: ClientConfig,
+        protection: ClientSecurity,
+    ) -> Result<Client, ClientError> {
         let client = Client::unconnected(bootstrap, config, protection.sasl, protection.tls)?;
         client.metadata(Some(&[]), false).await?;
         Ok(client)
@@ -158,7 +162,7 @@ impl Client {
         tls: Option<Tls>,
     ) -> Result<Client, AddressError> {
         let shared = SharedClientState {
-            connecting: config.connecting(Protection { tls, sasl: login }),
+            connecting: config.connecting(ClientSecurity { tls, sasl: login }),
             config,
             bootstrap: Address::parse_list(bootstrap)?,
             slots: Mutex::default(),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use net::outgoing::{ConnectOptions, Protection};
+use net::outgoing::{ClientSecurity, ConnectOptions};
 
 /// Settings of a [`Client`](crate::Client).
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ impl Default for ClientConfig {
 
 impl ClientConfig {
     /// Returns the settings for each connection of a client.
-    pub(crate) fn connecting(&self, protection: Protection) -> ConnectOptions {
+    pub(crate) fn connecting(&self, protection: ClientSecurity) -> ConnectOptions {
         ConnectOptions {
             client_id: self.client_id.clone(),
             software: "ottla-rust",

@@ -13,10 +13,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender, TrySendError};
 
-use controller::{Answer, Heartbeat, HeartbeatReply, Probe, ProbeTarget, Request};
+use controller::{Answer, Heartbeat, HeartbeatReply, ProbeResult, ProbeTarget, Request};
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
 use metadata::{Intent, Reply};
-use partitions::hosting::FinishedCopy;
+use partitions::hosting::FinishedFutureLog;
 use record::BrokerId;
 use tokio::sync::{Semaphore, oneshot, watch};
 use wire::ErrorCode;
@@ -127,7 +127,7 @@ impl Control {
     }
 
     /// Changes the members of the quorum, and waits until the change is committed.
-    pub async fn change_members(&self, change: quorum::Change) -> Result<(), ControlError> {
+    pub async fn change_members(&self, change: quorum::MembershipChange) -> Result<(), ControlError> {
         let request = Request::Members(change);
         match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
             Answer::Members => Ok(()),
@@ -137,7 +137,7 @@ impl Control {
 
     /// Passes a message from the controller of another node to this node's controller. Drops the message if too many orders wait:
     /// the sender repeats what is still needed.
-    pub fn receive(&self, message: quorum::Message) {
+    pub fn receive(&self, message: quorum::RaftMessage) {
         self.tell(ControllerOrder::Received(Box::new(message)));
     }
 
@@ -147,7 +147,7 @@ impl Control {
     }
 
     /// Passes the result of a probe of `node` to this node's controller.
-    pub fn probed(&self, node: BrokerId, probe: Probe) {
+    pub fn probed(&self, node: BrokerId, probe: ProbeResult) {
         self.tell(ControllerOrder::Probed(node, probe));
     }
 
@@ -190,7 +190,7 @@ impl Control {
 
     /// Replaces the log of a partition by its copy in another log directory, and waits until that is done. When the node stops
     /// meanwhile, the copy stays on disk, and the next start removes it.
-    pub(crate) fn replace_log(&self, finished: FinishedCopy) {
+    pub(crate) fn replace_log(&self, finished: FinishedFutureLog) {
         let (done, is_done) = mpsc::sync_channel(1);
         self.hosting.add(|orders| orders.copies.push((Box::new(finished), done)));
         // Fails when the thread has ended.

@@ -9,7 +9,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use host::Pool;
-use partitions::hosting::{FinishedCopy, LogDirMove};
+use partitions::hosting::{FinishedFutureLog, LogDirMove};
 use partitions::log_dirs::LogDirs;
 use partitions::partition::Partition;
 use record::Uuid;
@@ -93,31 +93,31 @@ impl LogDirMoves {
         drop(pool);
     }
 
-    fn run(&self, partition_move: &Arc<LogDirMove>) {
-        if let Err(error) = self.copy(partition_move)
-            && partition_move.is_wanted()
+    fn run(&self, log_dir_move: &Arc<LogDirMove>) {
+        if let Err(error) = self.copy(log_dir_move)
+            && log_dir_move.is_wanted()
         {
-            let to = self.0.dirs.all()[partition_move.target].path().display();
+            let to = self.0.dirs.all()[log_dir_move.target].path().display();
             tracing::error!(
-                log = partition_move.log_name,
+                log = log_dir_move.log_name,
                 %to,
                 %error,
                 "the partition cannot be moved to another log directory; it stays where it is"
             );
         }
         let mut moves = self.0.lock();
-        let key = (partition_move.topic_id, partition_move.partition.index().0);
+        let key = (log_dir_move.topic_id, log_dir_move.partition.index().0);
         // A newer move of the partition may have taken the entry.
-        if moves.get(&key).is_some_and(|current| Arc::ptr_eq(current, partition_move)) {
+        if moves.get(&key).is_some_and(|current| Arc::ptr_eq(current, log_dir_move)) {
             moves.remove(&key);
         }
     }
 
     /// Copies the log of a partition to another log directory, then waits until the thread `hosting` has replaced the log by the
     /// copy.
-    fn copy(&self, partition_move: &Arc<LogDirMove>) -> io::Result<()> {
-        while partition_move.is_wanted() {
-            if let Some(finished) = self.copy_once(partition_move)? {
+    fn copy(&self, log_dir_move: &Arc<LogDirMove>) -> io::Result<()> {
+        while log_dir_move.is_wanted() {
+            if let Some(finished) = self.copy_once(log_dir_move)? {
                 self.0.control.replace_log(finished);
                 break;
             }
@@ -127,14 +127,14 @@ impl LogDirMoves {
 
     /// Copies the log of a partition until little is left. Returns `None` if records were removed from the end of the log meanwhile,
     /// because its leader doesn't have them: the copy must begin again.
-    fn copy_once(&self, partition_move: &Arc<LogDirMove>) -> io::Result<Option<FinishedCopy>> {
-        let (partition, to) = (&partition_move.partition, &self.0.dirs.all()[partition_move.target]);
+    fn copy_once(&self, log_dir_move: &Arc<LogDirMove>) -> io::Result<Option<FinishedFutureLog>> {
+        let (partition, to) = (&log_dir_move.partition, &self.0.dirs.all()[log_dir_move.target]);
         // Read before the copy begins, so that no truncation during it goes unnoticed.
         let truncations = partition.truncations();
-        let mut copy = FutureLog::begin(partition.dir(), to, &partition_move.log_name, partition.reader().clone())?;
+        let mut copy = FutureLog::begin(partition.dir(), to, &log_dir_move.log_name, partition.reader().clone())?;
         let copied = loop {
-            let copied = copy.catch_up(&|| partition_move.is_wanted());
-            partition_move.note_progress(&copy);
+            let copied = copy.catch_up(&|| log_dir_move.is_wanted());
+            log_dir_move.note_progress(&copy);
             match copied {
                 Ok(bytes) if bytes.is_none_or(|bytes| bytes >= LAST_PART_BYTES) => {}
                 copied => break copied,
@@ -148,7 +148,7 @@ impl LogDirMoves {
                 copy.abandon();
                 Ok(None)
             }
-            Ok(()) => Ok(Some(FinishedCopy { partition_move: Arc::clone(partition_move), copy, truncations })),
+            Ok(()) => Ok(Some(FinishedFutureLog { log_dir_move: Arc::clone(log_dir_move), copy, truncations })),
             Err(error) => {
                 copy.abandon();
                 Err(error)

@@ -18,10 +18,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use config::Times;
+use config::ClusterTimeouts;
 use metadata::records::RegisterControllerRecord;
 use metadata::{Image, Voter};
-use net::outgoing::{Address, ConnectOptions, Links, Protection};
+use net::outgoing::{Address, ClientSecurity, ConnectOptions, Links};
 use record::{BrokerId, Uuid};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
@@ -75,7 +75,7 @@ struct Shared {
     control: Arc<OnceLock<Control>>,
     /// The part of this node in the quorum, with its present addresses.
     own: OnceLock<Voter>,
-    introducer: OnceLock<Arc<RosterExchange>>,
+    roster_exchange: OnceLock<Arc<RosterExchange>>,
     foreign_calls: ForeignCalls,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
@@ -102,7 +102,7 @@ struct Shared {
 /// The way in which a node connects to others.
 pub struct PeerConnectOptions {
     /// The protection of the connections.
-    pub protection: Protection,
+    pub protection: ClientSecurity,
     /// The name of the listener for nodes, which all nodes have.
     pub listener: String,
 }
@@ -140,7 +140,7 @@ impl Peers {
         node: BrokerId,
         cluster: Uuid,
         connecting: PeerConnectOptions,
-        times: &Times,
+        times: &ClusterTimeouts,
         quorum: watch::Receiver<Arc<QuorumState>>,
     ) -> Peers {
         let connect = ConnectOptions {
@@ -162,7 +162,7 @@ impl Peers {
             active: watch::Sender::new(None),
             control: Arc::default(),
             own: OnceLock::new(),
-            introducer: OnceLock::new(),
+            roster_exchange: OnceLock::new(),
             foreign_calls: ForeignCalls::default(),
             controller: OnceLock::new(),
             lifecycle: Mutex::default(),
@@ -201,7 +201,7 @@ impl Peers {
     pub fn set_own(&self, own: Voter, origin: NodeOrigin) {
         let Shared { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
         let _ = self.0.own.set(own.clone());
-        let _ = self.0.introducer.set(Arc::new(RosterExchange {
+        let _ = self.0.roster_exchange.set(Arc::new(RosterExchange {
             origin,
             cluster: *cluster,
             own,
@@ -214,8 +214,8 @@ impl Peers {
     }
 
     /// Returns the side of this node in exchanges of rosters; `None` if its controllers are those of Apache Kafka.
-    pub fn introducer(&self) -> Option<&Arc<RosterExchange>> {
-        self.0.introducer.get()
+    pub fn roster_exchange(&self) -> Option<&Arc<RosterExchange>> {
+        self.0.roster_exchange.get()
     }
 
     /// Returns the calls of nodes that belong to another cluster.
@@ -281,7 +281,7 @@ impl Peers {
     }
 
     /// Sends messages to the controllers of other nodes. Doesn't wait.
-    pub fn send(&self, messages: Vec<quorum::Message>) {
+    pub fn send(&self, messages: Vec<quorum::RaftMessage>) {
         match self.start() {
             Ok(()) => self.running().transport.send(messages),
             Err(error) => tracing::error!(%error, "cannot start the thread for connections to other nodes"),

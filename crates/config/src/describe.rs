@@ -13,9 +13,6 @@ use std::sync::Arc;
 
 use metadata::{Configs, Image, Topic};
 
-pub use self::ConfigLayers as Layers;
-pub use self::ConfigSource as Source;
-pub use self::DescribedConfig as Described;
 use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
 use crate::definition::synonyms::{self, KeySynonym};
 use crate::definition::validator::ConfigType;

@@ -4,5 +4,4 @@ pub mod in_force;
 pub(crate) mod overridden;
 mod validation;
 
-pub use self::DynamicConfigValidator as Rules;
 pub use validation::{DynamicConfigValidator, check_protection, ignored_protection};

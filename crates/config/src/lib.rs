@@ -60,17 +60,6 @@ mod load;
 mod settings;
 mod sources;
 
-pub use self::ClusterConfig as Cluster;
-pub use self::ClusterTimeouts as Times;
-pub use self::FileReader as Files;
-pub use self::InitialScramUser as FirstUser;
-pub use self::LoadedConfig as Loaded;
-pub use self::LogTaskIntervals as Intervals;
-pub use self::OverriddenValue as Overridden;
-pub use self::ProcessRoles as Roles;
-pub use self::ReplicationConfig as Replication;
-pub use self::SeedAddress as NamedNode;
-pub use self::StartupSources as Sources;
 pub use definition::validator as valid;
 pub use dynamic::in_force;
 pub use dynamic::overridden::{OverriddenValue, overridden};

@@ -12,7 +12,7 @@ use metadata::decide::{
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::{Broker, Image, Intent, LogEnd, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
-use quorum::{Message, ProposeError, Quorum};
+use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
 
@@ -21,10 +21,10 @@ use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition
 use crate::failure_detection::controller_failover::ControllerFailover;
 use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
-use crate::partition_upkeep::{PartitionUpkeep, UpkeepOptions};
+use crate::partition_upkeep::{PartitionUpkeep, PartitionUpkeepOptions};
 use crate::quorum_members::QuorumMemberChanges;
 use crate::reported_replica_logs::ReportedReplicaLogs;
-use crate::request::{Answer, Refused, Request, Ticket};
+use crate::request::{Answer, Request, RequestError, RequestTicket};
 use crate::request_queue::RequestQueue;
 
 /// The time between two calls of [`Controller::tick`].
@@ -47,16 +47,16 @@ pub struct Options {
     /// The settings for topics that have no values of their own.
     pub replicas: ReplicaDefaults,
     /// The settings of the changes that the controller makes without a request.
-    pub upkeep: UpkeepOptions,
+    pub upkeep: PartitionUpkeepOptions,
 }
 
 /// The results of [`Controller::work`], which its owner carries out.
 #[derive(Debug, Default)]
 pub struct Effects {
     /// The answers to requests, in the order of their decisions.
-    pub answers: Vec<(Ticket, Result<Answer, Refused>)>,
+    pub answers: Vec<(RequestTicket, Result<Answer, RequestError>)>,
     /// The messages to controllers on other nodes.
-    pub messages: Vec<Message>,
+    pub messages: Vec<RaftMessage>,
     /// The cluster metadata, if it has changed since the last call.
     pub image: Option<Arc<Image>>,
     /// The number of partitions that got a leader which may lack acknowledged records.
@@ -102,7 +102,7 @@ struct InFlightDecision {
 
 #[derive(Debug)]
 struct PendingRequest {
-    ticket: Ticket,
+    ticket: RequestTicket,
     outcome: PendingAnswer,
 }
 
@@ -187,7 +187,7 @@ impl Controller {
     }
 
     /// Adds a request. [`Controller::work`] returns its answer, maybe only after messages of other controllers.
-    pub fn request(&mut self, ticket: Ticket, request: Request) {
+    pub fn request(&mut self, ticket: RequestTicket, request: Request) {
         match request {
             Request::Members(change) => self.members.request(ticket, change),
             request => self.waiting.push(ticket, request),
@@ -266,7 +266,7 @@ impl Controller {
         let asked = self.in_flight.take().and_then(|in_flight| in_flight.asked);
         if let Some(PendingRequest { ticket, outcome }) = asked {
             // A lost proposal may still be committed by the next leader. The client must ask that one.
-            let answer = if is_committed { Ok(self.answer(outcome)) } else { Err(Refused::NotController) };
+            let answer = if is_committed { Ok(self.answer(outcome)) } else { Err(RequestError::NotController) };
             effects.answers.push((ticket, answer));
         }
         Ok(())
@@ -305,7 +305,7 @@ impl Controller {
                     let silence = TICK * u32::try_from(ticks).unwrap_or(u32::MAX);
                     self.former = Some((leader, now.monotonic.saturating_sub(silence)));
                 }
-                let refused = self.waiting.drain().map(|ticket| (ticket, Err(Refused::NotController)));
+                let refused = self.waiting.drain().map(|ticket| (ticket, Err(RequestError::NotController)));
                 effects.answers.extend(refused);
                 self.members.give_up(&mut effects.answers);
             }
@@ -350,7 +350,7 @@ impl Controller {
         }
     }
 
-    fn decide_on(&mut self, ticket: Ticket, request: Request, effects: &mut Effects, now: Now) {
+    fn decide_on(&mut self, ticket: RequestTicket, request: Request, effects: &mut Effects, now: Now) {
         match self.handle(request, now) {
             Ok((outcome, Some(end))) => {
                 self.in_flight = Some(InFlightDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
@@ -405,7 +405,7 @@ impl Controller {
 
     /// Decides on a request. Returns the answer to give, and the end of the log that must be committed first; `None` if the
     /// request changes nothing.
-    fn handle(&mut self, request: Request, now: Now) -> Result<(PendingAnswer, Option<LogEnd>), Refused> {
+    fn handle(&mut self, request: Request, now: Now) -> Result<(PendingAnswer, Option<LogEnd>), RequestError> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
                 if let Intent::RegisterBroker(registration) = &mut intent {
@@ -449,7 +449,7 @@ impl Controller {
     }
 
     /// Decides on a change, and proposes its records to the quorum.
-    fn change(&mut self, intent: &Intent, now: Now) -> Result<(Reply, Option<LogEnd>), Refused> {
+    fn change(&mut self, intent: &Intent, now: Now) -> Result<(Reply, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
         let decision = metadata::decide(&image, &self.replicas, intent)?;
         if decision.records.is_empty() {
@@ -458,9 +458,9 @@ impl Controller {
         // Found now, because the proposal takes the records, and counted only if it is accepted.
         let unclean: Vec<_> = unclean_elections(&image, &decision.records).collect();
         let proposed = self.quorum.propose(decision.records, now.unix_ms).map_err(|error| match error {
-            ProposeError::StorageFull => Refused::StorageFull,
-            ProposeError::NotLeader => Refused::NotController,
-            error => Refused::NotCommitted(error.to_string()),
+            ProposeError::StorageFull => RequestError::StorageFull,
+            ProposeError::NotLeader => RequestError::NotController,
+            error => RequestError::NotCommitted(error.to_string()),
         })?;
         for election in &unclean {
             tracing::warn!(

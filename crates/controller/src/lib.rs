@@ -33,10 +33,10 @@ mod request_queue;
 pub use controller::{Controller, Effects, Now, Options};
 pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
-pub use failure_detection::probe::{PROBE_INTERVAL, Probe, ProbeTarget, ProbedListeners};
-pub use metadata_log::{Checkpoint, DIR as METADATA_LOG_DIR, FetchStart, MetadataLog, MetadataLogReader};
-pub use partition_upkeep::UpkeepOptions;
-pub use request::{Answer, Refused, Request, Ticket};
+pub use failure_detection::probe::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};
+pub use metadata_log::{CheckpointFile, DIR as METADATA_LOG_DIR, FetchPositionCheck, MetadataLog, MetadataLogReader};
+pub use partition_upkeep::PartitionUpkeepOptions;
+pub use request::{Answer, Request, RequestError, RequestTicket};
 
 #[cfg(test)]
 mod tests;

@@ -20,12 +20,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use host::{Disk, FileSlice, Open};
+use host::{Disk, FileSlice, OpenMode};
 use metadata::{LogEnd, Voter};
 use record::{Batch, LeaderEpoch, Offset};
 
 pub use file_names::DIR;
-pub use segments::{Checkpoint, FetchStart};
+pub use segments::{CheckpointFile, FetchPositionCheck};
 use segments::{RetainedSegments, Segment};
 
 /// The writer of the readable metadata log.
@@ -126,7 +126,7 @@ impl MetadataLog {
         let path = file_names::checkpoint_path(&self.dir, end);
         // The checkpoint is durable before any file that it replaces is removed.
         self.disk.write_atomic(&path, checkpoint)?;
-        let file = Arc::new(self.disk.open(&path, Open::Read)?);
+        let file = Arc::new(self.disk.open(&path, OpenMode::Read)?);
         let continues = self.end() == end;
         if !self.has_segment_at(end.offset) {
             self.begin_segment(end.offset)?;
@@ -134,7 +134,7 @@ impl MetadataLog {
         let voters = Batch::parse(checkpoint).ok().and_then(|first| segments::voters_in(&first));
         let mut retained = self.lock();
         retained.note_voters(end.offset, voters.unwrap_or_default());
-        let removed = retained.begin_at(Checkpoint { end, file, len: checkpoint.len() as u64 }, continues);
+        let removed = retained.begin_at(CheckpointFile { end, file, len: checkpoint.len() as u64 }, continues);
         // Files are removed without the lock. Readers that have one open go on reading it.
         drop(retained);
         for path in removed.iter().map(|name| self.dir.join(name)) {
@@ -166,7 +166,7 @@ impl MetadataLog {
     }
 
     fn begin_segment(&mut self, base: Offset) -> io::Result<()> {
-        let file = self.disk.open(&file_names::segment_path(&self.dir, base), Open::Create)?;
+        let file = self.disk.open(&file_names::segment_path(&self.dir, base), OpenMode::Create)?;
         // A file of this name may be left from before a crash, after the end that the start has accepted.
         file.set_len(0)?;
         self.has_new_names = true;
@@ -192,7 +192,7 @@ impl MetadataLogReader {
     }
 
     /// Returns the newest checkpoint; `None` if the log has none.
-    pub fn newest_checkpoint(&self) -> Option<Checkpoint> {
+    pub fn newest_checkpoint(&self) -> Option<CheckpointFile> {
         lock(&self.retained).checkpoint.clone()
     }
 
@@ -207,7 +207,7 @@ impl MetadataLogReader {
     }
 
     /// Decides how a node goes on whose log ends at `offset`, with a last record of `epoch`.
-    pub fn locate(&self, offset: Offset, epoch: LeaderEpoch) -> FetchStart {
+    pub fn locate(&self, offset: Offset, epoch: LeaderEpoch) -> FetchPositionCheck {
         lock(&self.retained).locate(offset, epoch)
     }
 
@@ -218,7 +218,7 @@ impl MetadataLogReader {
     }
 
     /// Returns the checkpoint of the metadata at `end`; `None` if it was replaced by a newer one.
-    pub fn checkpoint(&self, end: LogEnd) -> Option<Checkpoint> {
+    pub fn checkpoint(&self, end: LogEnd) -> Option<CheckpointFile> {
         lock(&self.retained).checkpoint.clone().filter(|checkpoint| checkpoint.end == end)
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::decide::{BalanceLeaders, ElectLeaders, Election, ElectionType, Imbalance, RaiseReplication};
+use metadata::decide::{BalanceLeaders, ElectLeaders, ElectionReason, ElectionTarget, ElectionType, RaiseReplication};
 use metadata::{Image, Intent, LogEnd, Reply};
 use record::BrokerId;
 
@@ -22,7 +22,7 @@ const RAISES_MAX: usize = 16;
 
 /// The settings of the changes that a controller makes by itself.
 #[derive(Debug, Clone, Default)]
-pub struct UpkeepOptions {
+pub struct PartitionUpkeepOptions {
     /// The time between two searches for partitions whose leader isn't the preferred replica; `None` to leave these as they are.
     pub balance_interval: Option<Duration>,
     /// `true` if a broker that was away gets its leaderships back within seconds, instead of at the next search.
@@ -38,7 +38,7 @@ pub struct UpkeepOptions {
 /// The changes that the active controller makes by itself.
 #[derive(Debug)]
 pub struct PartitionUpkeep {
-    options: UpkeepOptions,
+    options: PartitionUpkeepOptions,
     due: VecDeque<Intent>,
     next_look: Duration,
     next_balance: Duration,
@@ -50,7 +50,7 @@ pub struct PartitionUpkeep {
 }
 
 impl PartitionUpkeep {
-    pub fn new(options: UpkeepOptions) -> PartitionUpkeep {
+    pub fn new(options: PartitionUpkeepOptions) -> PartitionUpkeep {
         PartitionUpkeep {
             options,
             due: VecDeque::new(),
@@ -99,7 +99,7 @@ impl PartitionUpkeep {
         if is_new {
             self.seen = Some(image.end());
             // First, because these partitions are unavailable. A change of a config may have allowed an election.
-            self.due.push_back(balance(Imbalance::NoLeader));
+            self.due.push_back(balance(ElectionReason::NoLeader));
             let raised = self.options.raised.iter().filter(|_| self.options.chooses_min_in_sync);
             // Before the replicas are added: afterwards nothing shows that the topic has just grown.
             self.due
@@ -141,11 +141,11 @@ impl PartitionUpkeep {
                 lacking.insert(*preferred);
                 // A preferred replica that isn't in sync yet stays lacking, and a later look elects it.
                 if partition.leader.is_some() && partition.isr.contains(preferred) {
-                    elections.push(Election { topic: Arc::clone(&topic.name), index });
+                    elections.push(ElectionTarget { topic: Arc::clone(&topic.name), index });
                 }
             }
         }
-        let elect = |some: &[Election]| {
+        let elect = |some: &[ElectionTarget]| {
             Intent::ElectLeaders(ElectLeaders {
                 logs: Default::default(),
                 election_type: ElectionType::Preferred,

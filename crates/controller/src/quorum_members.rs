@@ -12,26 +12,26 @@ mod voter_selection;
 use std::collections::VecDeque;
 
 use metadata::Voter;
-use quorum::{Change, ChangeError, MemberId, Quorum, Replica, Status};
+use quorum::{ChangeError, MemberId, MembershipChange, Quorum, QuorumReplica, QuorumStatus};
 use record::BrokerId;
 use record::planted::{self, Bug};
 
-use crate::request::{Answer, Refused, Ticket};
+use crate::request::{Answer, RequestError, RequestTicket};
 use voter_selection::{VoterCandidate, VoterChange};
 
 /// The largest number of metadata records that a member may lack to count as caught up.
 const LAG_MAX: i64 = 100;
 
 /// The answers to requests, with the tickets of the requests.
-type Answers = Vec<(Ticket, Result<Answer, Refused>)>;
+type Answers = Vec<(RequestTicket, Result<Answer, RequestError>)>;
 
 /// The changes of the quorum's members that are under way.
 #[derive(Debug, Default)]
 pub struct QuorumMemberChanges {
     /// The changes that somebody asked for, in order.
-    waiting: VecDeque<(Ticket, Change)>,
+    waiting: VecDeque<(RequestTicket, MembershipChange)>,
     /// The change that somebody asked for, and that the quorum commits now.
-    in_progress: Option<(Ticket, Change)>,
+    in_progress: Option<(RequestTicket, MembershipChange)>,
     /// The change for which a roll call is under way.
     calling: Option<VoterChange>,
     /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the
@@ -50,7 +50,7 @@ enum RollCallState {
 
 impl QuorumMemberChanges {
     /// Adds a change that somebody asked for.
-    pub fn request(&mut self, ticket: Ticket, change: Change) {
+    pub fn request(&mut self, ticket: RequestTicket, change: MembershipChange) {
         self.waiting.push_back((ticket, change));
     }
 
@@ -63,7 +63,7 @@ impl QuorumMemberChanges {
         }
         let status = quorum.status();
         if let Some((ticket, change)) = self.in_progress.take() {
-            let dropped = || Refused::NotCommitted("the quorum dropped the change".to_owned());
+            let dropped = || RequestError::NotCommitted("the quorum dropped the change".to_owned());
             answers.push((ticket, is_done(&change, &status).then_some(Answer::Members).ok_or_else(dropped)));
         }
         // Addresses go first. Until they are committed, a restart would forget them.
@@ -86,7 +86,12 @@ impl QuorumMemberChanges {
 
     /// Proposes a change that somebody asked for, or what must precede it. Returns whether the quorum must make a turn,
     /// or the reason why the change is refused.
-    fn begin_asked(&mut self, quorum: &mut Quorum, status: &Status, asked: (Ticket, Change)) -> Result<bool, Refused> {
+    fn begin_asked(
+        &mut self,
+        quorum: &mut Quorum,
+        status: &QuorumStatus,
+        asked: (RequestTicket, MembershipChange),
+    ) -> Result<bool, RequestError> {
         if let Some(old) = replaced(&asked.1, status) {
             self.waiting.push_front(asked);
             return Ok(propose(quorum, &VoterChange::One(old)).is_ok());
@@ -97,7 +102,7 @@ impl QuorumMemberChanges {
             let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
             match self.call_roll(quorum, &step, objection.is_none()) {
                 RollCallState::Passed => {}
-                RollCallState::Failed => return Err(Refused::NotCommitted(objection.unwrap_or_default())),
+                RollCallState::Failed => return Err(RequestError::NotCommitted(objection.unwrap_or_default())),
                 pending => {
                     // The request keeps its place, so that changes are made in the order in which they came.
                     self.waiting.push_front(asked);
@@ -105,14 +110,14 @@ impl QuorumMemberChanges {
                 }
             }
         }
-        propose(quorum, &step).map_err(|error| Refused::NotCommitted(error.to_string()))?;
+        propose(quorum, &step).map_err(|error| RequestError::NotCommitted(error.to_string()))?;
         self.in_progress = Some(asked);
         Ok(true)
     }
 
     /// Proposes the change that the voters need although nobody asked for it. Returns whether the quorum must make a
     /// turn.
-    fn begin_chosen(&mut self, quorum: &mut Quorum, status: &Status) -> bool {
+    fn begin_chosen(&mut self, quorum: &mut Quorum, status: &QuorumStatus) -> bool {
         self.heir.take_if(|(node, _)| status.learners.iter().all(|learner| learner.member.node != *node));
         let Some(step) = self.choose(quorum, status, |id| !status.standing.silent.contains(&id)) else {
             self.calling = None;
@@ -124,7 +129,7 @@ impl QuorumMemberChanges {
             RollCallState::Begun => true,
             RollCallState::Waiting | RollCallState::Failed => false,
             RollCallState::Passed => {
-                if let VoterChange::One(Change::Remove(old)) = step {
+                if let VoterChange::One(MembershipChange::Remove(old)) = step {
                     // The quorum is to get back to its size, even if that is more than three.
                     self.heir = Some((old.node, status.voters.len()));
                 }
@@ -133,7 +138,12 @@ impl QuorumMemberChanges {
         }
     }
 
-    fn choose(&self, quorum: &Quorum, status: &Status, is_present: impl Fn(MemberId) -> bool) -> Option<VoterChange> {
+    fn choose(
+        &self,
+        quorum: &Quorum,
+        status: &QuorumStatus,
+        is_present: impl Fn(MemberId) -> bool,
+    ) -> Option<VoterChange> {
         status.learners.first()?;
         let (voters, learners) = self.candidates(quorum, status, is_present);
         let named = quorum.named_voters().len().max(self.heir.map_or(0, |(_, voters)| voters));
@@ -160,11 +170,11 @@ impl QuorumMemberChanges {
     fn candidates(
         &self,
         quorum: &Quorum,
-        status: &Status,
+        status: &QuorumStatus,
         is_present: impl Fn(MemberId) -> bool,
     ) -> (Vec<VoterCandidate>, Vec<VoterCandidate>) {
         let image = quorum.image();
-        let candidate = |Replica { member, log_end, .. }: &Replica| {
+        let candidate = |QuorumReplica { member, log_end, .. }: &QuorumReplica| {
             let (node, versions) = (member.node, member.kraft_versions);
             let broker = image.broker(node).filter(|_| !image.is_only_controller(node));
             let is_current = log_end.is_some_and(|end| status.high_watermark.0.saturating_sub(end.0) <= LAG_MAX);
@@ -188,7 +198,7 @@ impl QuorumMemberChanges {
     pub fn give_up(&mut self, answers: &mut Answers) {
         (self.calling, self.heir) = (None, None);
         let tickets = self.in_progress.take().into_iter().chain(self.waiting.drain(..));
-        answers.extend(tickets.map(|(ticket, _)| (ticket, Err(Refused::NotController))));
+        answers.extend(tickets.map(|(ticket, _)| (ticket, Err(RequestError::NotController))));
     }
 }
 
@@ -211,35 +221,38 @@ fn propose(quorum: &mut Quorum, step: &VoterChange) -> Result<(), ChangeError> {
     Ok(())
 }
 
-fn find(replicas: &[Replica], id: MemberId) -> Option<&Voter> {
+fn find(replicas: &[QuorumReplica], id: MemberId) -> Option<&Voter> {
     replicas.iter().map(|replica| &replica.member).find(|member| MemberId::from(*member) == id)
 }
 
 /// Returns whether the quorum's members are as `change` wants them.
-fn is_done(change: &Change, status: &Status) -> bool {
+fn is_done(change: &MembershipChange, status: &QuorumStatus) -> bool {
     let (voter, learner) = (find(&status.voters, change.member()), find(&status.learners, change.member()));
     match change {
-        Change::AddVoter(_) => voter.is_some(),
-        Change::AddLearner(_) => voter.or(learner).is_some(),
-        Change::Demote(_) => learner.is_some(),
-        Change::Remove(_) => voter.or(learner).is_none(),
-        Change::Update(member) => voter.or(learner).is_none_or(|known| known == member),
+        MembershipChange::AddVoter(_) => voter.is_some(),
+        MembershipChange::AddLearner(_) => voter.or(learner).is_some(),
+        MembershipChange::Demote(_) => learner.is_some(),
+        MembershipChange::Remove(_) => voter.or(learner).is_none(),
+        MembershipChange::Update(member) => voter.or(learner).is_none_or(|known| known == member),
     }
 }
 
-fn changes_voters(change: &Change, status: &Status) -> bool {
+fn changes_voters(change: &MembershipChange, status: &QuorumStatus) -> bool {
     match change {
-        Change::AddVoter(_) => true,
-        Change::Demote(_) | Change::Remove(_) => find(&status.voters, change.member()).is_some(),
-        Change::AddLearner(_) | Change::Update(_) => false,
+        MembershipChange::AddVoter(_) => true,
+        MembershipChange::Demote(_) | MembershipChange::Remove(_) => find(&status.voters, change.member()).is_some(),
+        MembershipChange::AddLearner(_) | MembershipChange::Update(_) => false,
     }
 }
 
 /// Returns the reason why a change of the voters that somebody asked for would stop the quorum; `None` if it wouldn't.
-fn objection(change: &Change, (voters, learners): &(Vec<VoterCandidate>, Vec<VoterCandidate>)) -> Option<String> {
+fn objection(
+    change: &MembershipChange,
+    (voters, learners): &(Vec<VoterCandidate>, Vec<VoterCandidate>),
+) -> Option<String> {
     let id = change.member();
     let new = learners.iter().find(|learner| learner.id() == id && learner.is_present);
-    if matches!(change, Change::AddVoter(_)) && new.is_none() {
+    if matches!(change, MembershipChange::AddVoter(_)) && new.is_none() {
         return Some(format!("node {} doesn't answer, so it gets no vote: start it first", id.node));
     }
     let after = || voters.iter().filter(|voter| voter.id() != id).chain(new);
@@ -252,7 +265,7 @@ fn objection(change: &Change, (voters, learners): &(Vec<VoterCandidate>, Vec<Vot
 
 /// Returns the change that stores the new addresses of the leader, or of a member that has answered from them; `None`
 /// if the quorum has all addresses.
-fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
+fn moved(status: &QuorumStatus, quorum: &Quorum) -> Option<MembershipChange> {
     let own = quorum.member();
     let mut members = std::iter::once(&own).chain(&status.standing.moved);
     members.find_map(|member| {
@@ -260,14 +273,14 @@ fn moved(status: &Status, quorum: &Quorum) -> Option<Change> {
         let known = find(&status.voters, id).or_else(|| find(&status.learners, id))?;
         // An address is committed only after the member has answered from it.
         (known.endpoints != member.endpoints && quorum.has_answered(id))
-            .then(|| Change::Update(Voter { endpoints: member.endpoints.clone(), ..known.clone() }))
+            .then(|| MembershipChange::Update(Voter { endpoints: member.endpoints.clone(), ..known.clone() }))
     })
 }
 
 /// Returns the removal of the learner that the new member in `change` replaces: the same node with the directory that it lost.
-fn replaced(change: &Change, status: &Status) -> Option<Change> {
-    let Change::AddLearner(new) = change else { return None };
+fn replaced(change: &MembershipChange, status: &QuorumStatus) -> Option<MembershipChange> {
+    let MembershipChange::AddLearner(new) = change else { return None };
     let old =
         status.learners.iter().find(|old| old.member.node == new.node && old.member.directory != new.directory)?;
-    Some(Change::Remove(MemberId::from(&old.member)))
+    Some(MembershipChange::Remove(MemberId::from(&old.member)))
 }

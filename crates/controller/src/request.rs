@@ -1,13 +1,13 @@
 //! Defines the requests to a controller and its answers.
 
 use metadata::{Intent, Refusal, Reply};
-use quorum::Change;
+use quorum::MembershipChange;
 
 use crate::failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 
 /// A number by which the owner of a controller recognizes the answer to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Ticket(pub u64);
+pub struct RequestTicket(pub u64);
 
 /// A request to the active controller.
 #[derive(Debug, Clone)]
@@ -17,7 +17,7 @@ pub enum Request {
     /// A sign of life of a broker, with the state that the broker wants.
     Heartbeat(Heartbeat),
     /// A change of the quorum's members.
-    Members(Change),
+    Members(MembershipChange),
 }
 
 /// The answer of the active controller to a request of the same kind.
@@ -33,7 +33,7 @@ pub enum Answer {
 
 /// The reason why a controller did not carry out a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum RequestError {
     /// The request contradicts the cluster metadata or the rules for it.
     #[error(transparent)]
     Refusal(#[from] Refusal),

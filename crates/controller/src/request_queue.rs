@@ -5,20 +5,20 @@ use std::collections::VecDeque;
 
 use metadata::Intent;
 
-use crate::request::{Request, Ticket};
+use crate::request::{Request, RequestTicket};
 
 /// The waiting requests, by their urgency.
 #[derive(Debug, Default)]
 pub(crate) struct RequestQueue {
     /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them
     /// change nothing, and are answered while a decision is being committed.
-    pub(crate) signs_of_life: VecDeque<(Ticket, Request)>,
-    pub(crate) of_nodes: VecDeque<(Ticket, Request)>,
-    pub(crate) of_clients: VecDeque<(Ticket, Request)>,
+    pub(crate) signs_of_life: VecDeque<(RequestTicket, Request)>,
+    pub(crate) of_nodes: VecDeque<(RequestTicket, Request)>,
+    pub(crate) of_clients: VecDeque<(RequestTicket, Request)>,
 }
 
 impl RequestQueue {
-    pub(crate) fn push(&mut self, ticket: Ticket, request: Request) {
+    pub(crate) fn push(&mut self, ticket: RequestTicket, request: Request) {
         let queue = match &request {
             Request::Heartbeat(_) | Request::Change(Intent::ReportLogDirs(_)) => &mut self.signs_of_life,
             request if request.is_of_client() => &mut self.of_clients,
@@ -28,7 +28,7 @@ impl RequestQueue {
     }
 
     /// Removes all requests, and returns their tickets.
-    pub(crate) fn drain(&mut self) -> impl Iterator<Item = Ticket> {
+    pub(crate) fn drain(&mut self) -> impl Iterator<Item = RequestTicket> {
         let of_nodes = self.signs_of_life.drain(..).chain(self.of_nodes.drain(..));
         of_nodes.chain(self.of_clients.drain(..)).map(|(ticket, _)| ticket)
     }

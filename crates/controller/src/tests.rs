@@ -14,7 +14,7 @@ use metadata::{Endpoint, Intent, Refusal, Reply, SecurityProtocol};
 use quorum::Quorum;
 use record::{BrokerId, Offset, Uuid};
 
-use crate::{Answer, Controller, Heartbeat, Now, Options, Refused, Request, Ticket};
+use crate::{Answer, Controller, Heartbeat, Now, Options, Request, RequestError, RequestTicket};
 
 const DATA: &str = "/data";
 
@@ -51,9 +51,9 @@ impl Fixture {
         Uuid((self.ids << 64).to_be_bytes())
     }
 
-    fn ask(&mut self, request: Request) -> Result<Answer, Refused> {
+    fn ask(&mut self, request: Request) -> Result<Answer, RequestError> {
         self.tickets += 1;
-        let ticket = Ticket(self.tickets);
+        let ticket = RequestTicket(self.tickets);
         self.controller.request(ticket, request);
         let mut answers: BTreeMap<_, _> = self.controller.work(self.now).unwrap().answers.into_iter().collect();
         answers.remove(&ticket).expect("a single node answers at once")
@@ -77,7 +77,7 @@ impl Fixture {
         }
     }
 
-    fn create_topic(&mut self, name: &str) -> Result<Answer, Refused> {
+    fn create_topic(&mut self, name: &str) -> Result<Answer, RequestError> {
         let topic = NewTopic {
             name: name.to_owned(),
             id: self.id(),
@@ -167,5 +167,5 @@ fn a_heartbeat_with_the_epoch_of_an_earlier_registration_is_refused() {
     let beat =
         Heartbeat { broker: BrokerId(2), epoch, applied: Offset(99), wants_fence: false, wants_shut_down: false };
     let refused = fixture.ask(Request::Heartbeat(beat)).unwrap_err();
-    assert!(matches!(refused, Refused::Refusal(Refusal::StaleBrokerEpoch { .. })), "{refused:?}");
+    assert!(matches!(refused, RequestError::Refusal(Refusal::StaleBrokerEpoch { .. })), "{refused:?}");
 }

@@ -62,7 +62,7 @@ pub struct GroupCounts {
 }
 
 /// The parts of the node that the group coordinators use.
-pub struct Dependencies {
+pub struct CoordinatorDependencies {
     /// The latest view of the cluster: the metadata and the open partitions.
     pub published: Arc<ArcSwap<View>>,
     /// The threads that load shards: they read the groups from `__consumer_offsets`.
@@ -76,16 +76,16 @@ pub struct Dependencies {
 }
 
 /// The running threads of the group coordinators. This value is used to stop them.
-pub struct CoordinatorsThread {
+pub struct GroupCoordinatorThreads {
     coordinators: Arc<GroupCoordinators>,
     thread: TimersThread<HostedShard>,
     /// The threads that load shards.
     pool: Arc<Pool>,
 }
 
-impl CoordinatorsThread {
+impl GroupCoordinatorThreads {
     /// Starts the thread that runs the timers of groups. The threads of `pool` load groups from `__consumer_offsets`; they live
-    /// until [`CoordinatorsThread::stop`].
+    /// until [`GroupCoordinatorThreads::stop`].
     ///
     /// # Errors
     /// The operating system refuses another thread.
@@ -93,9 +93,9 @@ impl CoordinatorsThread {
         coordinators: &Arc<GroupCoordinators>,
         pool: Arc<Pool>,
         metrics: &Arc<Metrics>,
-    ) -> io::Result<CoordinatorsThread> {
+    ) -> io::Result<GroupCoordinatorThreads> {
         let thread = TimersThread::start(&coordinators.shards.context().timers, metrics, on_timer)?;
-        Ok(CoordinatorsThread { coordinators: Arc::clone(coordinators), thread, pool })
+        Ok(GroupCoordinatorThreads { coordinators: Arc::clone(coordinators), thread, pool })
     }
 
     /// Waits up to two seconds for group members to leave, so the node must keep serving requests until this returns. Then
@@ -113,8 +113,8 @@ impl CoordinatorsThread {
 
 impl GroupCoordinators {
     /// Creates group coordinators without shards. [`GroupCoordinators::published`] opens them.
-    pub fn new(dependencies: Dependencies) -> GroupCoordinators {
-        let Dependencies { published, pool, metrics, config, broker } = dependencies;
+    pub fn new(dependencies: CoordinatorDependencies) -> GroupCoordinators {
+        let CoordinatorDependencies { published, pool, metrics, config, broker } = dependencies;
         let departures = Arc::<MemberDepartures>::default();
         let observer = GroupObserver { departures: Arc::clone(&departures), counters: Arc::clone(&metrics.groups) };
         let context = ShardContext {

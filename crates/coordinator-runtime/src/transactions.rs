@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use config::TransactionsConfig;
-use coordinator::transactions::Transactions;
+use coordinator::transactions::TransactionalIdStates;
 use partitions::broker_connections::ProducerConnections;
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex};
@@ -29,18 +29,18 @@ use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
 use completion_queue::CompletionQueue;
 pub use markers::mark;
-pub use thread::{Dependencies, TransactionsThread};
-pub use verification::{PartitionToVerify, Verification};
+pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
+pub use verification::{PartitionToVerify, TransactionVerification};
 
 /// The topic that stores the transactions of all transactional ids.
 pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// The shard of a partition of `__transaction_state`.
-pub type TransactionShard = HostedShard<Transactions>;
+pub type TransactionShard = HostedShard<TransactionalIdStates>;
 
 /// The transaction coordinators of this node: the partitions of `__transaction_state` that it leads.
 pub struct TransactionCoordinators {
-    shards: HostedShards<Transactions>,
+    shards: HostedShards<TransactionalIdStates>,
     /// The coordinators of groups, whose offsets may belong to a transaction.
     groups: Arc<GroupCoordinators>,
     /// The connections for verifications at the coordinators on other brokers.

@@ -24,8 +24,8 @@ use crate::groups::classic_group::{ClassicGroup, names_protocols};
 use crate::records::GroupMetadata;
 use crate::shard::Group;
 use crate::{
-    Client, JoinResponse, LeaveResponse, LeftMember, RebalanceCause, Record, Response, Shard, Step, SyncResponse,
-    Ticket,
+    ClientIdentity, CoordinatorStep, JoinResponse, LeaveResponse, LeftMember, RebalanceCause, Record, RequestTicket,
+    Response, Shard, SyncResponse,
 };
 
 pub use self::describe::{DescribedGroup, DescribedMember};
@@ -36,9 +36,9 @@ impl Shard {
     /// joined.
     pub fn join_group(
         &mut self,
-        step: &mut Step<'_>,
-        ticket: Ticket,
-        client: Client<'_>,
+        step: &mut CoordinatorStep<'_>,
+        ticket: RequestTicket,
+        client: ClientIdentity<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
     ) {
@@ -75,7 +75,11 @@ impl Shard {
 
     /// Creates the group that `request` joins if there is none. Returns whether the group is new. Only a request without a member
     /// id creates a group; the new group also replaces a consumer group without members.
-    fn group_to_join(&mut self, step: &mut Step<'_>, request: &JoinGroupRequest<'_>) -> Result<bool, ErrorCode> {
+    fn group_to_join(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        request: &JoinGroupRequest<'_>,
+    ) -> Result<bool, ErrorCode> {
         self.check_join(request)?;
         if let Some(Group::Classic(_)) = self.groups.get(request.group_id) {
             return Ok(false);
@@ -101,7 +105,13 @@ impl Shard {
 
     /// Responds to a member's SyncGroup request with its assignment. The response is a [`crate::Response::Sync`]. It is added to
     /// `step`, or to the step of the later request with which the group's leader sends the assignments.
-    pub fn sync_group(&mut self, step: &mut Step<'_>, ticket: Ticket, version: i16, request: &SyncGroupRequest<'_>) {
+    pub fn sync_group(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        ticket: RequestTicket,
+        version: i16,
+        request: &SyncGroupRequest<'_>,
+    ) {
         if version >= PROTOCOL_NAMED_SINCE && (request.protocol_type.is_none() || request.protocol_name.is_none()) {
             return step.respond(ticket, Response::Sync(SyncResponse::refused(ErrorCode::INCONSISTENT_GROUP_PROTOCOL)));
         }
@@ -116,7 +126,7 @@ impl Shard {
 
     /// Restarts the session of a member after its Heartbeat. Returns the error code of the response: `REBALANCE_IN_PROGRESS` if
     /// the member must rejoin.
-    pub fn heartbeat(&mut self, step: &mut Step<'_>, request: &HeartbeatRequest<'_>) -> ErrorCode {
+    pub fn heartbeat(&mut self, step: &mut CoordinatorStep<'_>, request: &HeartbeatRequest<'_>) -> ErrorCode {
         if let Some(mut context) = self.classic_context(step, request.group_id) {
             return context.heartbeat(request);
         }
@@ -128,7 +138,12 @@ impl Shard {
 
     /// Removes the members that a LeaveGroup request names from their group. Until version 2 a request names a single member,
     /// whose error becomes the error of the response.
-    pub fn leave_group(&mut self, step: &mut Step<'_>, version: i16, request: &LeaveGroupRequest<'_>) -> LeaveResponse {
+    pub fn leave_group(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        version: i16,
+        request: &LeaveGroupRequest<'_>,
+    ) -> LeaveResponse {
         if request.group_id.is_empty() {
             return LeaveResponse { error: ErrorCode::INVALID_GROUP_ID, members: Vec::new() };
         }
@@ -145,7 +160,12 @@ impl Shard {
         response
     }
 
-    fn leave_classic(&mut self, step: &mut Step<'_>, version: i16, request: &LeaveGroupRequest<'_>) -> Vec<LeftMember> {
+    fn leave_classic(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        version: i16,
+        request: &LeaveGroupRequest<'_>,
+    ) -> Vec<LeftMember> {
         let single = LeavingMember { member_id: request.member_id, instance_id: None, reason: Text::default() };
         let single = (version <= SINGLE_LEAVE_UNTIL).then_some(single);
         let members = request.members.iter().map(|member| LeavingMember {
@@ -167,7 +187,7 @@ impl Shard {
     /// Those of [`ClassicGroup::validate_offset_commit`].
     pub(crate) fn validate_classic_commit(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         group: &Arc<str>,
         member_id: &str,
         instance_id: Option<&str>,
@@ -179,7 +199,7 @@ impl Shard {
 
     /// Removes a classic group that becomes a consumer group (KIP-848) and returns it. Its record gets a tombstone, its timers
     /// stop, and members with a parked request receive REBALANCE_IN_PROGRESS. Returns `None` if `group` is not a classic group.
-    pub(crate) fn take_classic_group(&mut self, step: &mut Step<'_>, group: &str) -> Option<ClassicGroup> {
+    pub(crate) fn take_classic_group(&mut self, step: &mut CoordinatorStep<'_>, group: &str) -> Option<ClassicGroup> {
         let mut context = self.classic_context(step, group)?;
         // Before the group is gone: each parked request needs its response.
         context.disband();
@@ -195,7 +215,7 @@ impl Shard {
     /// members, and begins a rebalance if `rebalance` gives a cause.
     pub(crate) fn put_classic_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
         group: ClassicGroup,
         rebalance: Option<RebalanceCause>,
@@ -225,7 +245,7 @@ impl Shard {
         }
     }
 
-    pub(crate) fn loaded_classic(&mut self, step: &mut Step<'_>) {
+    pub(crate) fn loaded_classic(&mut self, step: &mut CoordinatorStep<'_>) {
         let with_members = |group: &Group| matches!(group, Group::Classic(group) if !group.members().is_empty());
         let loaded = self.groups.iter().filter(|(_, group)| with_members(group));
         let loaded: Vec<Arc<str>> = loaded.map(|(name, _)| Arc::clone(name)).collect();
@@ -236,26 +256,31 @@ impl Shard {
         }
     }
 
-    pub(crate) fn pending_member_expired(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
+    pub(crate) fn pending_member_expired(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        group: &Arc<str>,
+        member: &Arc<str>,
+    ) {
         if let Some(mut context) = self.classic_context(step, group) {
             context.pending_member_expired(member);
         }
     }
 
-    pub(crate) fn join_phase_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>) {
+    pub(crate) fn join_phase_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>) {
         if let Some(mut context) = self.classic_context(step, group) {
             context.join_phase_ended();
         }
     }
 
-    pub(crate) fn sync_phase_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>) {
+    pub(crate) fn sync_phase_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>) {
         if let Some(mut context) = self.classic_context(step, group) {
             context.sync_phase_ended();
         }
     }
 
     /// Removes a member of a classic or consumer group whose session timeout has expired.
-    pub(crate) fn session_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
+    pub(crate) fn session_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
         if let Some(mut context) = self.classic_context(step, group) {
             context.session_ended(member);
         } else if self.groups.contains_key(group) {

@@ -2,7 +2,7 @@
 
 /// The client that sent a request: its identity, from its connection and the header of the request, and what it may know.
 #[derive(Clone, Copy)]
-pub struct Client<'a> {
+pub struct ClientIdentity<'a> {
     /// The `client.id` that the client sent with its request; empty if it sent none.
     pub id: &'a str,
     /// The IP address of the client as Kafka writes it, with a slash in front, as in `/10.0.0.7`.

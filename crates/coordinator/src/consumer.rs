@@ -27,11 +27,11 @@ use metadata::Image;
 use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
-use crate::group_history::Event;
+use crate::group_history::GroupEvent;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::shard::Group;
-use crate::{Client, Record, Shard, Step};
+use crate::{ClientIdentity, CoordinatorStep, Record, Shard};
 
 pub use describe::{DescribedConsumerGroup, DescribedConsumerMember};
 pub use response::ConsumerHeartbeatResponse;
@@ -41,8 +41,8 @@ impl Shard {
     /// the member's epoch, and its assignment if that has changed.
     pub fn consumer_group_heartbeat(
         &mut self,
-        step: &mut Step<'_>,
-        client: Client<'_>,
+        step: &mut CoordinatorStep<'_>,
+        client: ClientIdentity<'_>,
         version: i16,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> ConsumerHeartbeatResponse {
@@ -54,14 +54,14 @@ impl Shard {
 
     fn note_fenced(
         &mut self,
-        step: &Step<'_>,
+        step: &CoordinatorStep<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
         error: &ConsumerGroupError,
     ) {
         if error.code() == ErrorCode::FENCED_MEMBER_EPOCH
             && let Some((group, _)) = self.groups.get_key_value(request.group_id)
         {
-            let event = Event::Fenced { member: request.member_id.into(), epoch: request.member_epoch };
+            let event = GroupEvent::Fenced { member: request.member_id.into(), epoch: request.member_epoch };
             self.history.note(group, step.now.wall, event);
         }
     }

@@ -27,12 +27,12 @@ pub struct HistoryEntry {
     /// The wall-clock time at which the event happened.
     pub at: Timestamp,
     /// The change in the group, or the refused request.
-    pub event: Event,
+    pub event: GroupEvent,
 }
 
 /// A change in a group, or a refused request, as the group's history shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Event {
+pub enum GroupEvent {
     /// A member joined the group, or a static member rejoined with a new id.
     Joined {
         /// The id of the member that joined.
@@ -51,7 +51,7 @@ pub enum Event {
         /// The id of the member that left or was removed.
         member: Arc<str>,
         /// The reason why the member is no longer in the group.
-        cause: Departure,
+        cause: DepartureReason,
     },
     /// A rebalance of a classic group began.
     RebalanceBegan {
@@ -108,7 +108,7 @@ pub enum Event {
 
 /// The reason why a member is no longer in its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Departure {
+pub enum DepartureReason {
     /// The member left by itself; the field has its reason (KIP-800), which may be empty.
     Left(Box<str>),
     /// An operator or the coordinator removed the member; the field has the reason, which may be empty.
@@ -144,7 +144,7 @@ pub enum RebalanceCause {
 
 /// The recent events of all groups in a shard.
 #[derive(Debug, Default)]
-pub struct History {
+pub struct GroupHistories {
     groups: HashMap<Arc<str>, GroupHistory>,
     /// The names of the groups, sorted by the time of their newest event.
     by_age: BTreeMap<LastEventTime, Arc<str>>,
@@ -177,9 +177,9 @@ impl GroupHistory {
     }
 }
 
-impl History {
+impl GroupHistories {
     /// Adds an event to the history of a group. Texts from clients are cut to [`TEXT_BYTES_MAX`] bytes.
-    pub fn note(&mut self, group: &Arc<str>, at: Timestamp, mut event: Event) {
+    pub fn note(&mut self, group: &Arc<str>, at: Timestamp, mut event: GroupEvent) {
         event.shorten();
         if !self.groups.contains_key(group) && self.groups.len() >= GROUPS_MAX {
             self.remove_least_recent();
@@ -206,16 +206,19 @@ impl History {
     }
 }
 
-impl Event {
+impl GroupEvent {
     /// Returns whether the event describes the course of a rebalance, such as a join or an assignment, rather than its cause.
     fn is_detail(&self) -> bool {
         match self {
-            Event::Joined { .. } | Event::Assigned { .. } | Event::Reconciled { .. } | Event::Fenced { .. } => true,
-            Event::Left { .. }
-            | Event::RebalanceBegan { .. }
-            | Event::Generation { .. }
-            | Event::Epoch { .. }
-            | Event::Converted { .. } => false,
+            GroupEvent::Joined { .. }
+            | GroupEvent::Assigned { .. }
+            | GroupEvent::Reconciled { .. }
+            | GroupEvent::Fenced { .. } => true,
+            GroupEvent::Left { .. }
+            | GroupEvent::RebalanceBegan { .. }
+            | GroupEvent::Generation { .. }
+            | GroupEvent::Epoch { .. }
+            | GroupEvent::Converted { .. } => false,
         }
     }
 
@@ -223,23 +226,23 @@ impl Event {
     /// with such a text.
     fn shorten(&mut self) {
         match self {
-            Event::Joined { member, instance, client_id, client_host, reason } => {
+            GroupEvent::Joined { member, instance, client_id, client_host, reason } => {
                 [member, client_id, client_host].into_iter().chain(instance).for_each(shorten);
                 if let Some(kept) = too_long(reason) {
                     *reason = kept.into();
                 }
             }
-            Event::Left { member, cause } => {
+            GroupEvent::Left { member, cause } => {
                 shorten(member);
-                if let Departure::Left(reason) | Departure::Removed(reason) = cause
+                if let DepartureReason::Left(reason) | DepartureReason::Removed(reason) = cause
                     && let Some(kept) = too_long(reason)
                 {
                     *reason = kept.into();
                 }
             }
-            Event::RebalanceBegan { cause } | Event::Epoch { cause, .. } => cause.shorten(),
-            Event::Generation { leader: member, .. } | Event::Fenced { member, .. } => shorten(member),
-            Event::Assigned { .. } | Event::Reconciled { .. } | Event::Converted { .. } => {}
+            GroupEvent::RebalanceBegan { cause } | GroupEvent::Epoch { cause, .. } => cause.shorten(),
+            GroupEvent::Generation { leader: member, .. } | GroupEvent::Fenced { member, .. } => shorten(member),
+            GroupEvent::Assigned { .. } | GroupEvent::Reconciled { .. } | GroupEvent::Converted { .. } => {}
         }
     }
 }
@@ -272,13 +275,13 @@ fn too_long(text: &str) -> Option<&str> {
 mod tests {
     use super::*;
 
-    fn left(member: &str) -> Event {
-        Event::Left { member: member.into(), cause: Departure::Replaced }
+    fn left(member: &str) -> GroupEvent {
+        GroupEvent::Left { member: member.into(), cause: DepartureReason::Replaced }
     }
 
     #[test]
     fn the_newest_events_of_each_group_are_kept() {
-        let mut history = History::default();
+        let mut history = GroupHistories::default();
         let group: Arc<str> = "g".into();
         for number in 0..ENTRIES_MAX + 10 {
             history.note(&group, Timestamp(number as i64), left(&number.to_string()));
@@ -289,11 +292,11 @@ mod tests {
 
     #[test]
     fn details_go_before_causes() {
-        let fenced = |number: i32| Event::Fenced { member: "m".into(), epoch: number };
+        let fenced = |number: i32| GroupEvent::Fenced { member: "m".into(), epoch: number };
         // Columns: number of causes, number of details after them, and how many of each remain.
         let cases = [(10, 1_000, 10, 246), (250, 1_000, 192, 64), (1_000, 10, 246, 10), (1_000, 0, 256, 0)];
         for (causes, details, causes_kept, details_kept) in cases {
-            let mut history = History::default();
+            let mut history = GroupHistories::default();
             let events = (0..causes).map(|_| left("m")).chain((0..details).map(fenced));
             (0..).zip(events).for_each(|(at, event)| history.note(&"g".into(), Timestamp(at), event));
             let details_there = history.of("g").filter(|entry| entry.event.is_detail()).count();
@@ -307,7 +310,7 @@ mod tests {
 
     #[test]
     fn the_group_without_recent_events_is_removed_first() {
-        let mut history = History::default();
+        let mut history = GroupHistories::default();
         for number in 0..=GROUPS_MAX {
             history.note(&number.to_string().into(), Timestamp(number as i64), left("m"));
         }
@@ -318,7 +321,7 @@ mod tests {
 
     #[test]
     fn a_new_event_keeps_a_group_in_the_history() {
-        let mut history = History::default();
+        let mut history = GroupHistories::default();
         for number in 0..GROUPS_MAX {
             history.note(&number.to_string().into(), Timestamp(7), left("m"));
         }
@@ -336,20 +339,20 @@ mod tests {
         for (text, kept) in [("x".repeat(255), 255), ("x".repeat(32_767), 255), ("ä".repeat(16_000), 254)] {
             let member: Arc<str> = text.as_str().into();
             let events = [
-                Event::Joined {
+                GroupEvent::Joined {
                     member: Arc::clone(&member),
                     instance: Some(Arc::clone(&member)),
                     client_id: Arc::clone(&member),
                     client_host: Arc::clone(&member),
                     reason: text.as_str().into(),
                 },
-                Event::Left { member: Arc::clone(&member), cause: Departure::Left(text.as_str().into()) },
-                Event::Left { member: Arc::clone(&member), cause: Departure::Removed(text.as_str().into()) },
-                Event::RebalanceBegan { cause: RebalanceCause::Joined(Arc::clone(&member)) },
-                Event::Epoch { epoch: 1, cause: RebalanceCause::Left(Arc::clone(&member)) },
-                Event::Fenced { member: Arc::clone(&member), epoch: 1 },
+                GroupEvent::Left { member: Arc::clone(&member), cause: DepartureReason::Left(text.as_str().into()) },
+                GroupEvent::Left { member: Arc::clone(&member), cause: DepartureReason::Removed(text.as_str().into()) },
+                GroupEvent::RebalanceBegan { cause: RebalanceCause::Joined(Arc::clone(&member)) },
+                GroupEvent::Epoch { epoch: 1, cause: RebalanceCause::Left(Arc::clone(&member)) },
+                GroupEvent::Fenced { member: Arc::clone(&member), epoch: 1 },
             ];
-            let mut history = History::default();
+            let mut history = GroupHistories::default();
             events.into_iter().for_each(|event| history.note(&"g".into(), Timestamp(1), event));
             let told = history.of("g").map(|entry| format!("{:?}", entry.event));
             let letter = text.chars().next().unwrap();

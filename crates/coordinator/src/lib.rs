@@ -4,7 +4,7 @@
 //! The crate is synchronous and deterministic and does no I/O. Time, random ids and the cluster metadata are arguments.
 //!
 //! * A [`Shard`] is the state of one partition of `__consumer_offsets`. Each request is a method of the shard.
-//! * A [`Step`] is the input of one call and collects its effects: [`Record`]s to append, and [`Response`]s to parked requests.
+//! * A [`CoordinatorStep`] is the input of one call and collects its effects: [`Record`]s to append, and [`Response`]s to parked requests.
 //!   The caller appends the records of a step as one batch, and sends no response before they are committed.
 //! * [`Shard::replay`] restores all durable state from the records. Offsets and consumer groups change only through it, also
 //!   while the broker runs. A classic group is written as a whole when a generation is complete, as Kafka does. Parked requests
@@ -45,14 +45,16 @@ mod shard;
 pub mod transactions;
 
 pub use classic::{DescribedGroup, DescribedMember};
-pub use client_identity::Client;
+pub use client_identity::ClientIdentity;
 pub use consumer::{ConsumerHeartbeatResponse, DescribedConsumerGroup, DescribedConsumerMember};
-pub use group_history::{Departure, Event, History, HistoryEntry, RebalanceCause};
-pub use group_responses::{JoinResponse, JoinedMember, LeaveResponse, LeftMember, Response, SyncResponse, Ticket};
+pub use group_history::{DepartureReason, GroupEvent, GroupHistories, HistoryEntry, RebalanceCause};
+pub use group_responses::{
+    JoinResponse, JoinedMember, LeaveResponse, LeftMember, RequestTicket, Response, SyncResponse,
+};
 pub use offsets::{CommittedPartition, ListedGroup};
 pub use records::{Record, StoredRecord};
-pub use runtime::state_machine::{PartitionState, StateStep};
-pub use runtime::step::{Now, Step};
+pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};
+pub use runtime::step::{CoordinatorStep, Now};
 pub use settings::{ConsumerSettings, MigrationPolicy, Settings};
 pub use shard::{Shard, shard_of};
 

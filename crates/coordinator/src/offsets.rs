@@ -19,7 +19,7 @@ use std::sync::Arc;
 use record::TopicId;
 use wire::ErrorCode;
 
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 /// The committed offset of one partition, as an OffsetFetch response contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub struct ListedGroup {
 
 impl Shard {
     /// Applies a record to the state of the shard, and adds the record to those that the caller appends to the log.
-    pub(crate) fn apply_record(&mut self, step: &mut Step<'_>, record: Record) {
+    pub(crate) fn apply_record(&mut self, step: &mut CoordinatorStep<'_>, record: Record) {
         self.replay(&record);
         step.write(record);
     }

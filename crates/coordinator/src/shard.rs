@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use record::{ProducerId, TopicId, TransactionResult};
 
-use crate::group_history::History;
+use crate::group_history::GroupHistories;
 use crate::groups::classic_group::ClassicGroup;
 use crate::groups::committed_offsets::CommittedOffsets;
 use crate::groups::consumer_group::ConsumerGroup;
-use crate::runtime::state_machine::PartitionState;
+use crate::runtime::state_machine::CoordinatorStateMachine;
 use crate::runtime::timers::{GroupTimer, Timers};
-use crate::{Record, Response, Settings, Step};
+use crate::{CoordinatorStep, Record, Response, Settings};
 
 /// The groups of one partition of `__consumer_offsets`, with their offsets, timers and histories.
 pub struct Shard {
@@ -25,7 +25,7 @@ pub struct Shard {
     pub(crate) groups: BTreeMap<Arc<str>, Group>,
     pub(crate) offsets: CommittedOffsets,
     pub(crate) timers: Timers,
-    pub(crate) history: History,
+    pub(crate) history: GroupHistories,
 }
 
 /// A classic or a consumer group. Clients that only store offsets and never join have an empty classic group.
@@ -53,7 +53,7 @@ impl Shard {
             groups: BTreeMap::new(),
             offsets: CommittedOffsets::default(),
             timers: Timers::default(),
-            history: History::default(),
+            history: GroupHistories::default(),
         }
     }
 
@@ -80,7 +80,7 @@ impl Shard {
     }
 
     /// Starts the timers of all groups after the last record of the log was replayed. Each member gets its full session timeout.
-    pub fn loaded(&mut self, step: &mut Step<'_>) {
+    pub fn loaded(&mut self, step: &mut CoordinatorStep<'_>) {
         self.offsets.loaded(step.now);
         self.loaded_classic(step);
         self.loaded_consumer(step);
@@ -93,7 +93,7 @@ impl Shard {
     }
 
     /// Runs all expired timers: removes silent members, ends the phases of rebalances, and removes expired offsets.
-    pub fn tick(&mut self, step: &mut Step<'_>) {
+    pub fn tick(&mut self, step: &mut CoordinatorStep<'_>) {
         while let Some(timer) = self.timers.take_due(step.now.monotonic) {
             match timer {
                 GroupTimer::OffsetExpiry => self.expire_offsets(step),
@@ -125,12 +125,12 @@ impl Shard {
     }
 
     /// Returns the recent events of all groups in the shard, with their causes.
-    pub fn history(&self) -> &History {
+    pub fn history(&self) -> &GroupHistories {
         &self.history
     }
 }
 
-impl PartitionState for Shard {
+impl CoordinatorStateMachine for Shard {
     type Record = Record;
     type Response = Response;
     type Settings = Settings;
@@ -156,11 +156,11 @@ impl PartitionState for Shard {
         self.replay_transaction_end(producer, result);
     }
 
-    fn loaded(&mut self, step: &mut Step<'_>) {
+    fn loaded(&mut self, step: &mut CoordinatorStep<'_>) {
         Shard::loaded(self, step);
     }
 
-    fn tick(&mut self, step: &mut Step<'_>) {
+    fn tick(&mut self, step: &mut CoordinatorStep<'_>) {
         Shard::tick(self, step);
     }
 
@@ -168,7 +168,7 @@ impl PartitionState for Shard {
         Shard::next_due(self)
     }
 
-    fn topics_deleted(&mut self, step: &mut Step<'_>, topics: &[(Arc<str>, TopicId)]) {
+    fn topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
         Shard::topics_deleted(self, step, topics);
     }
 }

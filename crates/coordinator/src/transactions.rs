@@ -1,6 +1,6 @@
 //! Coordinates the transactions of producers (KIP-98): which partitions belong to a transaction, and how it ends.
 //!
-//! A [`Transactions`] is the state of one partition of `__transaction_state`. Its transactional ids change only through records. A
+//! A [`TransactionalIdStates`] is the state of one partition of `__transaction_state`. Its transactional ids change only through records. A
 //! transaction ends in two steps. First the decision is written, which nothing can take back. When all partitions of the
 //! transaction have a marker, its end is written.
 //!
@@ -26,15 +26,15 @@ use std::time::Duration;
 use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult};
 use wire::ErrorCode;
 
-use crate::runtime::state_machine::PartitionState;
+use crate::runtime::state_machine::CoordinatorStateMachine;
 use crate::runtime::steady_clock::SteadyClock;
-use crate::runtime::step::{Now, Step};
+use crate::runtime::step::{CoordinatorStep, Now};
 use crate::runtime::timers::Timers;
 
 pub use crate::runtime::producer_identity::ProducerIdentity;
-pub use add_partitions::TransactionSender;
-pub use end_txn::Ending;
-pub use init_producer_id::ProducerStart;
+pub use add_partitions::TransactionalProducerIdentity;
+pub use end_txn::DecidedTransaction;
+pub use init_producer_id::ProducerInitRequest;
 pub use list_transactions::{ListedTransaction, TransactionFilter};
 pub use records::{Transaction, TransactionRecord, TransactionState};
 pub use settings::TransactionSettings;
@@ -58,15 +58,15 @@ impl From<ErrorCode> for TransactionError {
 }
 
 /// The step of a change of transactions. Their coordinator answers every request at once.
-pub type TransactionStep<'s> = Step<'s, TransactionRecord, Infallible>;
+pub type TransactionStep<'s> = CoordinatorStep<'s, TransactionRecord, Infallible>;
 
 /// The transactional ids in one partition of `__transaction_state`.
-pub struct Transactions {
+pub struct TransactionalIdStates {
     settings: Arc<TransactionSettings>,
     transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
     timers: Timers<TransactionTimer>,
     clock: SteadyClock,
-    /// The transactional ids whose transactions were decided since the last call of [`Transactions::take_decided`].
+    /// The transactional ids whose transactions were decided since the last call of [`TransactionalIdStates::take_decided`].
     decided: Vec<Arc<str>>,
     /// The transactional id with which the search for expired ones continues; `None` between two searches.
     expiry_from: Option<Arc<str>>,
@@ -88,7 +88,7 @@ enum TransactionTimer {
     Expiry,
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Returns the transaction of a transactional id, if the coordinator knows the id.
     pub fn get(&self, id: &str) -> Option<&Transaction> {
         self.transactions.get(id).map(|entry| &entry.transaction)
@@ -111,14 +111,14 @@ impl Transactions {
     }
 }
 
-impl PartitionState for Transactions {
+impl CoordinatorStateMachine for TransactionalIdStates {
     type Record = TransactionRecord;
     type Response = Infallible;
     type Settings = TransactionSettings;
     const CONTENT: &'static str = "transactions";
 
-    fn create(settings: Arc<TransactionSettings>) -> Transactions {
-        Transactions {
+    fn create(settings: Arc<TransactionSettings>) -> TransactionalIdStates {
+        TransactionalIdStates {
             settings,
             transactions: BTreeMap::new(),
             timers: Timers::default(),

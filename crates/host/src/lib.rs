@@ -31,7 +31,6 @@ pub mod sim;
 pub mod system;
 mod thread_pool;
 
-pub use self::OpenMode as Open;
 pub use clock::{Clock, SimClock};
 pub use direct_io::DirectFile;
 pub use disk::{CacheMisses, DirLock, Disk, File, Filesystem};

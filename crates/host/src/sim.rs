@@ -38,8 +38,6 @@ mod operations;
 mod page_cache;
 mod surviving_changes;
 
-pub use self::InjectedFailure as Failure;
-pub use self::SurvivingChanges as Subset;
 pub use fault_injection::{Fault, InjectedFailure, OpKind};
 pub use page_cache::CrashModel;
 pub use surviving_changes::SurvivingChanges;

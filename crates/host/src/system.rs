@@ -11,8 +11,6 @@ use std::path::{Path, PathBuf};
 use rustix::fs::Access;
 use rustix::process::{Resource, getrlimit};
 
-pub use self::DiskSpace as Space;
-pub use self::ProcessUsage as Process;
 pub use sockets::{PortOwner, listener_on};
 
 /// The largest number of bytes that are read from a file in `/proc`.

@@ -1,7 +1,8 @@
 //! Batches of the metadata log, which are record batches in Kafka's format v2. A batch is applied as a whole or not at all.
 
 use record::{
-    BatchBuilder, BatchHeader, Batches as RecordBatches, Compression, HEADER_LEN, LeaderEpoch, Limits, Offset,
+    BatchBuilder, BatchHeader, Batches as RecordBatches, Compression, DecompressionLimits, HEADER_LEN, LeaderEpoch,
+    Offset,
 };
 use record::{STAMP_LEN, Timestamp};
 
@@ -82,7 +83,7 @@ impl Batch {
         }
         let mut records = Vec::new();
         let mut next = header.base_offset;
-        for record in batch.records(&Limits::default(), &mut Vec::new())? {
+        for record in batch.records(&DecompressionLimits::default(), &mut Vec::new())? {
             let record = record?;
             // The end of a batch is computed from its number of records, so there must be no gaps.
             if record.offset != next {

@@ -23,12 +23,12 @@ pub use cluster::producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, Prod
 pub use decision::Decision;
 pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, PartitionAlteration};
 pub use leadership::elections::{
-    BalanceLeaders, ElectLeaders, Election, ElectionOutcome, ElectionType, Imbalance, unclean_elections,
+    BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionTarget, ElectionType, unclean_elections,
 };
 pub use leadership::lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
 pub use leadership::partition_change::ReplicaDefaults;
 pub use leadership::replica_log::{EpochRange, ReplicaLog};
-pub use leadership::suspected_brokers::ReplaceSuspects;
+pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
 pub use security::delegation_tokens::{AlterDelegationToken, TokenChange};
@@ -37,14 +37,14 @@ pub use security::quotas::{
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
-pub use topics::create_partitions::{CreatePartitions, MorePartitions, PartitionCreation};
+pub use topics::create_partitions::{CreatePartitions, PartitionCreation, PartitionIncrease};
 pub use topics::create_topics::{
     ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment, TopicCreation,
     TopicDefaults,
 };
 pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
 pub use topics::raise_replication::RaiseReplication;
-pub use topics::reassignment::{Reassign, Reassignment, ReassignmentOutcome};
+pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
 
 use std::sync::Arc;
 
@@ -80,7 +80,7 @@ pub enum Intent {
     RecoverPartitions(RecoverPartitions),
     /// Moves replicas of partitions to other brokers, or cancels that. The controller may refuse this for some partitions and do it
     /// for the others.
-    Reassign(Reassign),
+    ReassignReplicas(ReassignReplicas),
     /// Begins to give the partitions of a topic more replicas.
     RaiseReplication(RaiseReplication),
     /// Changes the levels of features, all or none.
@@ -103,7 +103,7 @@ pub enum Intent {
     /// Fences a broker that has stopped or no longer sends heartbeats, so that it leads no partitions.
     FenceBroker(FenceBroker),
     /// Lets other replicas in sync take over from brokers that have probably failed.
-    ReplaceSuspects(ReplaceSuspects),
+    ReplaceSuspectedBrokers(ReplaceSuspectedBrokers),
     /// Moves the leaderships of a broker that is about to stop to other brokers.
     ShutDownBroker(ShutDownBroker),
     /// Removes a broker without partitions from the cluster.
@@ -138,7 +138,7 @@ pub enum Reply {
     /// Confirms the elections that the logs allowed.
     RecoverPartitions,
     /// For each partition, success or the reason why its replicas do not move, in the order of the request.
-    Reassign(Vec<ReassignmentOutcome>),
+    ReassignReplicas(Vec<ReassignmentOutcome>),
     /// The number of partitions that are getting more replicas.
     RaiseReplication(usize),
     /// Confirms the new levels of the features.
@@ -160,7 +160,7 @@ pub enum Reply {
     /// Confirms that the broker is fenced.
     FenceBroker,
     /// The number of partitions that go on without the suspects.
-    ReplaceSuspects(usize),
+    ReplaceSuspectedBrokers(usize),
     /// Confirms that other brokers have the leaderships, as far as there are any in sync.
     ShutDownBroker,
     /// Confirms that the broker is no longer registered.
@@ -193,7 +193,7 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         Intent::RecoverPartitions(i) => {
             Ok(unclean_recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions))
         }
-        Intent::Reassign(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::Reassign)),
+        Intent::ReassignReplicas(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::ReassignReplicas)),
         Intent::RaiseReplication(i) => Ok(raise_replication::decide(image, defaults, i).map(Reply::RaiseReplication)),
         Intent::UpdateFeatures(i) => {
             features::decide(image, defaults, i).map(|decision| decision.map(|()| Reply::UpdateFeatures))
@@ -216,7 +216,9 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
         Intent::FenceBroker(i) => {
             brokers::fence(image, defaults, i).map(|decision| decision.map(|()| Reply::FenceBroker))
         }
-        Intent::ReplaceSuspects(i) => Ok(suspected_brokers::decide(image, defaults, i).map(Reply::ReplaceSuspects)),
+        Intent::ReplaceSuspectedBrokers(i) => {
+            Ok(suspected_brokers::decide(image, defaults, i).map(Reply::ReplaceSuspectedBrokers))
+        }
         Intent::ShutDownBroker(i) => {
             brokers::shut_down(image, defaults, i).map(|decision| decision.map(|()| Reply::ShutDownBroker))
         }

@@ -23,7 +23,7 @@ pub use broker::Broker;
 pub use config::{Configs, NamedConfigs};
 pub use delegation_tokens::DelegationTokens;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
-pub use scram::{CredentialLook, ScramUsers};
+pub use scram::{ScramCredentialShape, ScramUsers};
 pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
 

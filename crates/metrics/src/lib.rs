@@ -36,7 +36,7 @@ pub struct Metrics {
     /// The durations of flushes.
     pub flushes: Mutex<Histogram>,
     /// The log at which the next scrape continues to query the page cache.
-    pub residency_cursor: PageCacheQueryCursor,
+    pub page_cache_cursor: PageCacheQueryCursor,
     /// `true` once the metadata log has failed. Topics cannot be changed until the node is started again.
     pub metadata_failed: AtomicBool,
     /// The number of lines that are missing in the audit log.
@@ -52,7 +52,7 @@ pub struct Metrics {
     /// `true` once a thread that runs the timers of groups or transactions has ended.
     pub coordinators_ended: AtomicBool,
     /// `true` once a task of a replica fetcher has panicked.
-    pub followers_ended: AtomicBool,
+    pub replica_fetchers_ended: AtomicBool,
     /// The counters of the replica fetchers.
     pub followers: Arc<ReplicaFetcherCounters>,
     /// The counters of commits and rebalances of consumer groups.
@@ -103,7 +103,7 @@ impl Metrics {
             clock,
             loops: Mutex::default(),
             flushes: Mutex::default(),
-            residency_cursor: PageCacheQueryCursor::default(),
+            page_cache_cursor: PageCacheQueryCursor::default(),
             metadata_failed: AtomicBool::new(false),
             audit_lost: Arc::default(),
             control_ended: AtomicBool::new(false),
@@ -111,7 +111,7 @@ impl Metrics {
             cleaner_ended: AtomicBool::new(false),
             scrubber_ended: AtomicBool::new(false),
             coordinators_ended: AtomicBool::new(false),
-            followers_ended: AtomicBool::new(false),
+            replica_fetchers_ended: AtomicBool::new(false),
             followers: Arc::default(),
             groups: Arc::default(),
             unclean_elections: AtomicU64::new(0),

@@ -5,7 +5,7 @@
 //! * An event loop never waits. When the pool has no free place, the work waits in order of arrival, and its connection waits as
 //!   for any response.
 //! * Work for a closed connection does not start. Work that has started runs to its end.
-//! * When the work panics, its thread goes on and the connection closes ([`Unfinished`]), because the result is unknown.
+//! * When the work panics, its thread goes on and the connection closes ([`BlockingWorkFailed`]), because the result is unknown.
 //! * When the node stops, queued work still runs, except for closed connections; later work fails.
 
 use std::future::Future;
@@ -34,9 +34,9 @@ struct PoolWithPermits {
 /// The error for work on a [`BlockingPool`] that has no result: it panicked, or the node is stopping.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("work for this connection did not finish: it panicked, or the broker is stopping")]
-pub struct Unfinished;
+pub struct BlockingWorkFailed;
 
-impl Unfinished {
+impl BlockingWorkFailed {
     /// Returns the response that closes the connection whose request needed the missing result.
     pub fn close(&self) -> LateResponse {
         LateResponse::Close(self.to_string().into())
@@ -58,11 +58,11 @@ impl BlockingPool {
     pub fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
-    ) -> impl Future<Output = Result<T, Unfinished>> + 'static {
+    ) -> impl Future<Output = Result<T, BlockingWorkFailed>> + 'static {
         let shared = Arc::clone(&self.0);
         async move {
             // The semaphore is fair, so work starts in the order of arrival.
-            let place = Arc::clone(&shared.places).acquire_owned().await.map_err(|_| Unfinished)?;
+            let place = Arc::clone(&shared.places).acquire_owned().await.map_err(|_| BlockingWorkFailed)?;
             let (sender, result) = oneshot::channel();
             let task = move || {
                 // The receiver is dropped with its connection, and then nobody needs the work.
@@ -74,9 +74,9 @@ impl BlockingPool {
                     let _ = sender.send(result);
                 }
             };
-            shared.pool.try_run(Box::new(task)).map_err(|_| Unfinished)?;
+            shared.pool.try_run(Box::new(task)).map_err(|_| BlockingWorkFailed)?;
             // A panic of the work drops the sender.
-            result.await.map_err(|_| Unfinished)
+            result.await.map_err(|_| BlockingWorkFailed)
         }
     }
 

@@ -55,7 +55,7 @@ mod socket;
 pub mod wake;
 
 pub use admission::connection_limits::{ConnectionLimits, ListenerLimits};
-pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, Unfinished};
+pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, BlockingWorkFailed};
 pub use close_reason::CloseReason;
 pub use config::Config;
 pub use frames::Frames;

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use host::FileSlice;
-use wire::Cut;
+use wire::RecordsHole;
 
 use crate::CloseReason;
 use crate::outbox::page_cache_probe::PageCacheProbe;
@@ -43,7 +43,7 @@ pub struct Outbox {
     /// [`Outbox::recheck_page_cache`] cause a new check, so that a slow peer gets some bytes between two disk reads.
     has_sent_cached: bool,
     /// The places in the encoded response that is being added where its file ranges belong; empty otherwise.
-    new_cuts: Vec<Cut>,
+    new_cuts: Vec<RecordsHole>,
     /// The file ranges of the response that is being added; empty otherwise.
     new_bodies: Vec<ResponseFileRange>,
     is_full: Rc<Cell<bool>>,
@@ -78,7 +78,7 @@ impl Outbox {
     /// # Panics If cuts and files do not match.
     pub fn push(
         &mut self,
-        encode: impl FnOnce(&mut Vec<u8>, &mut Vec<Cut>),
+        encode: impl FnOnce(&mut Vec<u8>, &mut Vec<RecordsHole>),
         files: impl IntoIterator<Item = FileSlice>,
     ) {
         // The index belongs to the previous response, which a later pause must not change.
@@ -97,7 +97,7 @@ impl Outbox {
     /// [`Outbox::push`].
     pub fn push_frame(&mut self, response: &[u8]) -> usize {
         let size = i32::try_from(response.len()).expect("a response is smaller than 2 GiB");
-        let encode = |encoded: &mut Vec<u8>, _: &mut Vec<Cut>| {
+        let encode = |encoded: &mut Vec<u8>, _: &mut Vec<RecordsHole>| {
             encoded.extend(size.to_be_bytes());
             encoded.extend(response);
         };

@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use host::{Disk, FileSlice, Open};
+use host::{Disk, FileSlice, OpenMode};
 use tokio::time::Instant;
 
 use crate::wake::Wake;
@@ -90,7 +90,7 @@ impl TestService {
                 out.extend(total.to_be_bytes());
                 for &(_, len) in &ranges {
                     out.push(b'<');
-                    cuts.push(wire::Cut { at: out.len(), len: len as usize });
+                    cuts.push(wire::RecordsHole { at: out.len(), len: len as usize });
                     out.push(b'>');
                 }
             },
@@ -174,7 +174,7 @@ impl TestServer {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("log");
         Disk::real().write_atomic(&path, bytes).unwrap();
-        let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
+        let file = Some(Arc::new(Disk::real().open(&path, OpenMode::Read).unwrap()));
         (TestServer::serving(config, TestService { file, ..TestService::default() }), dir)
     }
 

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use host::{Disk, File, FileSlice, OpenMode};
 use ottla_net::{Config, Frames, Outbox, Peer, Server, Service, TurnResult, bind};
-use wire::Cut;
+use wire::RecordsHole;
 
 fn main() -> ExitCode {
     testkit::main()
@@ -30,10 +30,10 @@ impl Service for FileService {
     fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
         while let Some(frame) = frames.next() {
             let [at, len] = [&frame[..4], &frame[4..]].map(|bytes| u32::from_be_bytes(bytes.try_into().unwrap()));
-            let encode = |out: &mut Vec<u8>, cuts: &mut Vec<Cut>| {
+            let encode = |out: &mut Vec<u8>, cuts: &mut Vec<RecordsHole>| {
                 out.extend((len + 2).to_be_bytes());
                 out.push(b'<');
-                cuts.push(Cut { at: out.len(), len: len as usize });
+                cuts.push(RecordsHole { at: out.len(), len: len as usize });
                 out.push(b'>');
             };
             outbox.push(encode, [FileSlice { file: Arc::clone(&self.0), position: at.into(), len }]);

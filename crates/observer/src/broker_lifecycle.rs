@@ -16,7 +16,7 @@ use std::time::Duration;
 use metadata::Image;
 use record::{BrokerId, Offset, Uuid};
 
-pub use registration_error::Refusal;
+pub use registration_error::RegistrationError;
 
 use crate::error_codes::{BROKER_ID_NOT_REGISTERED, DUPLICATE_BROKER_REGISTRATION, NONE, STALE_BROKER_EPOCH};
 
@@ -29,7 +29,7 @@ const IMPATIENT: Duration = Duration::from_millis(100);
 
 /// The times that decide when a broker sends requests and when it gives up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Timing {
+pub struct LifecycleTimeouts {
     /// The time between two heartbeats (`broker.heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
     /// The time without heartbeats after which the controllers fence the broker (`broker.session.timeout.ms`).
@@ -40,9 +40,9 @@ pub struct Timing {
     pub stop_timeout: Duration,
 }
 
-impl Default for Timing {
-    fn default() -> Timing {
-        Timing {
+impl Default for LifecycleTimeouts {
+    fn default() -> LifecycleTimeouts {
+        LifecycleTimeouts {
             heartbeat_interval: Duration::from_secs(2),
             session_timeout: Duration::from_secs(9),
             registration_timeout: Duration::from_secs(60),
@@ -53,15 +53,15 @@ impl Default for Timing {
 
 /// The next step of the caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Action {
+pub enum LifecycleAction {
     /// Send a BrokerRegistration request to the active controller.
     Register(Registration),
     /// Send a BrokerHeartbeat request to the active controller.
     Heartbeat(Heartbeat),
-    /// Call [`Life::next`] again at this time, and earlier after each other call.
+    /// Call [`LifecycleStateMachine::next`] again at this time, and earlier after each other call.
     Wait(Duration),
     /// End the process, or continue to end it.
-    End(End),
+    End(LifecycleOutcome),
 }
 
 /// The fields of a BrokerRegistration request that follow from the lifecycle of the broker.
@@ -90,9 +90,9 @@ pub struct Heartbeat {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
 }
 
-/// The result of a request that [`Life::next`] returned.
+/// The result of a request that [`LifecycleStateMachine::next`] returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LifeAnswer {
+pub enum LifecycleResponse {
     /// The response to a BrokerRegistration request.
     Registration {
         /// Kafka's error code.
@@ -117,22 +117,22 @@ pub enum LifeAnswer {
 
 /// The reason why the lifecycle of the broker is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum LifecycleOutcome {
     /// The process was asked to stop.
     Stopped {
         /// `true` if a controller has moved all leaderships away. `false` if none did so in time.
         is_permitted: bool,
     },
     /// The controllers don't accept this broker.
-    Refused(Refusal),
+    Refused(RegistrationError),
 }
 
 /// The registration and the heartbeats of one process. It has one request in flight.
 #[derive(Debug)]
-pub struct Life {
+pub struct LifecycleStateMachine {
     node: BrokerId,
     incarnation: Uuid,
-    timing: Timing,
+    timing: LifecycleTimeouts,
     stage: LifecycleState,
     /// The epoch of the last registration, of this process or of one that stopped in order.
     epoch: i64,
@@ -156,14 +156,20 @@ pub struct Life {
 enum LifecycleState {
     Registering { since: Duration, is_first: bool, last_error: i16 },
     Registered { is_fenced: bool },
-    Ended(End),
+    Ended(LifecycleOutcome),
 }
 
-impl Life {
+impl LifecycleStateMachine {
     /// Begins the lifecycle of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process before it,
     /// if that stopped in order (`.kafka_cleanshutdown`), otherwise -1.
-    pub fn new(node: BrokerId, incarnation: Uuid, previous_epoch: i64, timing: Timing, now: Duration) -> Life {
-        Life {
+    pub fn new(
+        node: BrokerId,
+        incarnation: Uuid,
+        previous_epoch: i64,
+        timing: LifecycleTimeouts,
+        now: Duration,
+    ) -> LifecycleStateMachine {
+        LifecycleStateMachine {
             node,
             incarnation,
             timing,
@@ -222,7 +228,7 @@ impl Life {
         match self.stage {
             // A broker that isn't registered has no leaderships to hand over.
             LifecycleState::Registering { .. } => {
-                self.stage = LifecycleState::Ended(End::Stopped { is_permitted: false })
+                self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false })
             }
             LifecycleState::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
             LifecycleState::Ended(_) => {}
@@ -249,11 +255,11 @@ impl Life {
         }
     }
 
-    /// Returns the next step. The caller passes the result of a request to [`Life::received`].
-    pub fn next(&mut self, now: Duration) -> Action {
+    /// Returns the next step. The caller passes the result of a request to [`LifecycleStateMachine::received`].
+    pub fn next(&mut self, now: Duration) -> LifecycleAction {
         self.give_up(now);
         if let LifecycleState::Ended(end) = self.stage {
-            return Action::End(end);
+            return LifecycleAction::End(end);
         }
         let heartbeat = self.heartbeat();
         let due = match self.sent_at {
@@ -264,27 +270,30 @@ impl Life {
             None => self.next_at,
         };
         if due > now {
-            return Action::Wait(due);
+            return LifecycleAction::Wait(due);
         }
         self.sent_at = Some(now);
         match self.stage {
             LifecycleState::Registered { .. } => {
                 self.sent = Some(heartbeat.clone());
-                Action::Heartbeat(heartbeat)
+                LifecycleAction::Heartbeat(heartbeat)
             }
-            _ => Action::Register(Registration { incarnation: self.incarnation, previous_epoch: self.epoch }),
+            _ => LifecycleAction::Register(Registration { incarnation: self.incarnation, previous_epoch: self.epoch }),
         }
     }
 
     /// Evaluates the result of a request.
-    pub fn received(&mut self, answer: LifeAnswer, now: Duration) {
+    pub fn received(&mut self, answer: LifecycleResponse, now: Duration) {
         match (answer, self.stage) {
-            (LifeAnswer::Registration { error_code, epoch }, LifecycleState::Registering { since, is_first, .. }) => {
+            (
+                LifecycleResponse::Registration { error_code, epoch },
+                LifecycleState::Registering { since, is_first, .. },
+            ) => {
                 self.sent_at = None;
                 match error_code {
                     NONE => self.registered(epoch, now),
-                    code => match Refusal::of(code) {
-                        Some(refusal) => self.stage = LifecycleState::Ended(End::Refused(refusal)),
+                    code => match RegistrationError::of(code) {
+                        Some(refusal) => self.stage = LifecycleState::Ended(LifecycleOutcome::Refused(refusal)),
                         None => {
                             self.stage = LifecycleState::Registering { since, is_first, last_error: code };
                             self.failed(now);
@@ -293,7 +302,7 @@ impl Life {
                 }
             }
             (
-                LifeAnswer::Heartbeat { epoch, error_code, is_fenced, should_shut_down },
+                LifecycleResponse::Heartbeat { epoch, error_code, is_fenced, should_shut_down },
                 LifecycleState::Registered { .. },
             ) if epoch == self.epoch => {
                 self.sent_at = None;
@@ -304,7 +313,7 @@ impl Life {
                     _ => self.failed(now),
                 }
             }
-            (LifeAnswer::Nothing, _) => {
+            (LifecycleResponse::Nothing, _) => {
                 self.sent_at = None;
                 self.failed(now);
             }
@@ -325,7 +334,7 @@ impl Life {
         let waits = sent.as_ref().is_some_and(|sent| sent.want_shut_down || (is_fenced && !sent.want_fence));
         // The permission counts only if this process has asked for it.
         if should_shut_down && self.stopping_since.is_some() {
-            self.stage = LifecycleState::Ended(End::Stopped { is_permitted: true });
+            self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: true });
             return;
         }
         self.stage = LifecycleState::Registered { is_fenced };
@@ -336,7 +345,7 @@ impl Life {
     /// Registers again, because the controllers don't know this registration. A broker that stops has nothing left to hand over.
     fn forgotten(&mut self, now: Duration) {
         self.stage = match self.stopping_since {
-            Some(_) => LifecycleState::Ended(End::Stopped { is_permitted: false }),
+            Some(_) => LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false }),
             None => LifecycleState::Registering { since: now, is_first: false, last_error: NONE },
         };
         self.failed(now);
@@ -358,13 +367,14 @@ impl Life {
                 if is_over(since, self.timing.registration_timeout)
                     && (is_first || last_error == DUPLICATE_BROKER_REGISTRATION) =>
             {
-                self.stage = LifecycleState::Ended(End::Refused(Refusal::in_time(self.node, last_error)));
+                self.stage =
+                    LifecycleState::Ended(LifecycleOutcome::Refused(RegistrationError::in_time(self.node, last_error)));
             }
             (LifecycleState::Registered { .. }, Some(since))
                 if is_over(since, self.timing.stop_timeout)
                     || is_over(since.max(self.accepted_at), self.patience()) =>
             {
-                self.stage = LifecycleState::Ended(End::Stopped { is_permitted: false });
+                self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false });
             }
             _ => {}
         }

@@ -2,7 +2,7 @@
 
 use metadata::LogEnd;
 
-use crate::error::Setback;
+use crate::error::RetriableError;
 use crate::fetch_messages::SnapshotAnswer;
 
 /// The largest checkpoint that a controller can send, in bytes: Apache Kafka counts positions with 31 bits.
@@ -36,14 +36,14 @@ impl CheckpointDownload {
     }
 
     /// Appends the next part. Returns whether the checkpoint is complete.
-    pub(crate) fn append(&mut self, part: &SnapshotAnswer<'_>) -> Result<bool, Setback> {
+    pub(crate) fn append(&mut self, part: &SnapshotAnswer<'_>) -> Result<bool, RetriableError> {
         let end = self.position() + part.bytes.len() as u64;
         // An empty part would be requested again for ever. The declared size is only a limit, and allocates nothing.
         if (part.id, part.position) != (self.id, self.position())
             || part.bytes.is_empty()
             || end > part.size.min(MAX_BYTES)
         {
-            return Err(Setback::WrongPart(self.id));
+            return Err(RetriableError::WrongPart(self.id));
         }
         self.bytes.extend_from_slice(part.bytes);
         Ok(end == part.size)

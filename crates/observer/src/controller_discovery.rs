@@ -8,9 +8,9 @@ use std::time::Duration;
 use metadata::Voter;
 use record::{BrokerId, LeaderEpoch};
 
-use crate::error::Setback;
+use crate::error::RetriableError;
 use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_CONTROLLER, NOT_LEADER_OR_FOLLOWER, UNKNOWN_LEADER_EPOCH};
-use crate::fetch_messages::{Address, Leader};
+use crate::fetch_messages::{ControllerAddress, ReportedLeader};
 
 /// The pause after the second failure in a row. Each further failure doubles the pause, and the first one costs none.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -23,24 +23,24 @@ const EAGER_REQUESTS: u32 = 25;
 /// The controller to ask next, and what is known about the active one.
 #[derive(Debug)]
 pub(crate) struct ControllerDiscovery {
-    bootstrap: Vec<Address>,
+    bootstrap: Vec<ControllerAddress>,
     /// The members of the quorum as the log names them; empty in a cluster whose `kraft.version` is 0.
-    voters: Vec<Address>,
+    voters: Vec<ControllerAddress>,
     /// The number of the server in `bootstrap` and `voters` that a search asks next.
     turn: usize,
     /// The controller to ask, if another one named it or if it has responded as the active one.
-    named: Option<Address>,
+    named: Option<ControllerAddress>,
     active: Option<BrokerId>,
     epoch: LeaderEpoch,
     failures: u32,
     /// The active controller that was lost a moment ago, and the number of eager requests that are left. They go to the
     /// others.
-    lost: Option<(Address, u32)>,
+    lost: Option<(ControllerAddress, u32)>,
     not_before: Duration,
 }
 
 impl ControllerDiscovery {
-    pub(crate) fn new(bootstrap: Vec<Address>) -> ControllerDiscovery {
+    pub(crate) fn new(bootstrap: Vec<ControllerAddress>) -> ControllerDiscovery {
         assert!(!bootstrap.is_empty(), "the configuration names a controller");
         ControllerDiscovery {
             bootstrap,
@@ -56,7 +56,7 @@ impl ControllerDiscovery {
     }
 
     /// Returns the address of the controller to ask next.
-    pub(crate) fn address(&self) -> &Address {
+    pub(crate) fn address(&self) -> &ControllerAddress {
         self.named.as_ref().unwrap_or_else(|| {
             let turn = self.turn % (self.bootstrap.len() + self.voters.len());
             self.bootstrap.get(turn).unwrap_or_else(|| &self.voters[turn - self.bootstrap.len()])
@@ -81,13 +81,19 @@ impl ControllerDiscovery {
     /// Stores the addresses of the quorum's members, each that of the member's first listener.
     pub(crate) fn learn(&mut self, voters: &[Voter]) {
         let endpoints = voters.iter().filter_map(|voter| voter.endpoints.first());
-        let addresses = endpoints.map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
+        let addresses =
+            endpoints.map(|endpoint| ControllerAddress { host: endpoint.host.clone(), port: endpoint.port });
         self.voters = addresses.filter(|address| !self.bootstrap.contains(address)).collect();
     }
 
     /// Evaluates who responded. Returns `true` if the active controller did, so that the rest of the response counts, and `false`
     /// if the next request goes to the controller that the response names.
-    pub(crate) fn answered(&mut self, error_code: i16, leader: &Leader, now: Duration) -> Result<bool, Setback> {
+    pub(crate) fn answered(
+        &mut self,
+        error_code: i16,
+        leader: &ReportedLeader,
+        now: Duration,
+    ) -> Result<bool, RetriableError> {
         let is_news = leader.epoch > self.epoch;
         match error_code {
             NONE | FENCED_LEADER_EPOCH | NOT_LEADER_OR_FOLLOWER | NOT_CONTROLLER if is_news => {
@@ -99,7 +105,7 @@ impl ControllerDiscovery {
             }
             // A deposed controller may still answer without an error. Its records must not be taken (KIP-595).
             NONE | FENCED_LEADER_EPOCH | NOT_LEADER_OR_FOLLOWER | UNKNOWN_LEADER_EPOCH if leader.epoch < self.epoch => {
-                Err(Setback::Behind { known: self.epoch, got: leader.epoch })
+                Err(RetriableError::Behind { known: self.epoch, got: leader.epoch })
             }
             NONE => {
                 self.active = Some(leader.id);
@@ -114,11 +120,11 @@ impl ControllerDiscovery {
                 self.redirect(other, now);
                 Ok(false)
             }
-            code => Err(Setback::Refused(code)),
+            code => Err(RetriableError::Refused(code)),
         }
     }
 
-    fn redirect(&mut self, address: Option<Address>, now: Duration) {
+    fn redirect(&mut self, address: Option<ControllerAddress>, now: Duration) {
         self.search(now);
         self.named = address;
     }

@@ -5,7 +5,7 @@ use record::{LeaderEpoch, Offset};
 
 /// The reason why a node can no longer follow the metadata log. The node must stop.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum Fatal {
+pub enum FatalFetchError {
     /// The controller's log lacks records that it once called committed.
     #[error(
         "the controller asks this node to forget metadata from offset {to} on, but this node has applied all below {applied}: \
@@ -35,7 +35,7 @@ pub enum Fatal {
 
 /// The reason why a request brought nothing. The observer tries again, with another controller and after a growing pause.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Setback {
+pub enum RetriableError {
     /// The controller didn't respond.
     #[error("the controller did not respond")]
     NoResponse,
@@ -72,18 +72,18 @@ pub enum Setback {
 /// A failure within a step of the observer.
 #[derive(Debug)]
 pub(crate) enum FetchFailure {
-    Fatal(Fatal),
-    Setback(Setback),
+    Fatal(FatalFetchError),
+    RetriableError(RetriableError),
 }
 
-impl<E: Into<Fatal>> From<E> for FetchFailure {
+impl<E: Into<FatalFetchError>> From<E> for FetchFailure {
     fn from(error: E) -> FetchFailure {
         FetchFailure::Fatal(error.into())
     }
 }
 
-impl From<Setback> for FetchFailure {
-    fn from(setback: Setback) -> FetchFailure {
-        FetchFailure::Setback(setback)
+impl From<RetriableError> for FetchFailure {
+    fn from(setback: RetriableError) -> FetchFailure {
+        FetchFailure::RetriableError(setback)
     }
 }

@@ -9,14 +9,14 @@ use record::{BrokerId, LeaderEpoch, Offset};
 
 /// The network address of a controller.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Address {
+pub struct ControllerAddress {
     /// The host name or IP address of the controller.
     pub host: Arc<str>,
     /// The TCP port that the controller listens on.
     pub port: u16,
 }
 
-impl fmt::Display for Address {
+impl fmt::Display for ControllerAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.host.contains(':') {
             true => write!(f, "[{}]:{}", self.host, self.port),
@@ -27,20 +27,20 @@ impl fmt::Display for Address {
 
 /// The next request of an observer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FetchPosition {
+pub struct NextMetadataFetch {
     /// The controller to ask: the active one, or one that may know the active one.
-    pub controller: Address,
+    pub controller: ControllerAddress,
     /// The time before which the request must not be sent; later than the present only after failures.
     pub not_before: Duration,
     /// The newest epoch of the controllers that the observer knows; 0 at first (`current_leader_epoch`).
     pub leader_epoch: LeaderEpoch,
     /// The part of the metadata log that the observer needs next, which decides the kind of request.
-    pub wanted: Wanted,
+    pub wanted: FetchTarget,
 }
 
 /// The part of the metadata log that an observer needs next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum FetchTarget {
     /// Records from `end` on, by a Fetch request.
     Log {
         /// The end of the records that the observer has (`fetch_offset` and `last_fetched_epoch`).
@@ -59,7 +59,7 @@ pub enum Wanted {
 
 /// The result of an observer's request.
 #[derive(Debug, Clone)]
-pub enum Answer<'a> {
+pub enum FetchResult<'a> {
     /// The response to a Fetch request.
     Fetch(FetchAnswer<'a>),
     /// The response to a FetchSnapshot request.
@@ -70,13 +70,13 @@ pub enum Answer<'a> {
 
 /// The active controller, as far as a response names it (`current_leader` and `node_endpoints`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Leader {
+pub struct ReportedLeader {
     /// The node id of the active controller; [`BrokerId::NONE`] if there is none, or if the controller that responds knows none.
     pub id: BrokerId,
     /// The epoch of the active controller; [`LeaderEpoch::NONE`] if the response has none.
     pub epoch: LeaderEpoch,
     /// The address of the active controller, if the response has it.
-    pub address: Option<Address>,
+    pub address: Option<ControllerAddress>,
 }
 
 /// The fields of a Fetch response that an observer uses.
@@ -85,7 +85,7 @@ pub struct FetchAnswer<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.
-    pub leader: Leader,
+    pub leader: ReportedLeader,
     /// The offset below which records are committed; -1 if the controller doesn't know.
     pub high_watermark: Offset,
     /// The end of the log below which the controller's log can agree with the observer's, if the two have diverged.
@@ -102,7 +102,7 @@ pub struct SnapshotAnswer<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.
-    pub leader: Leader,
+    pub leader: ReportedLeader,
     /// The id of the checkpoint.
     pub id: LogEnd,
     /// The size of the whole checkpoint in bytes.

@@ -2,7 +2,7 @@
 //!
 //! * An [`Observer`] follows the metadata log: it finds the active controller, fetches records and checkpoints, and returns an
 //!   [`Image`](metadata::Image) of the cluster metadata whenever that has changed.
-//! * A [`Life`] registers the broker, sends its heartbeats, and asks for permission to stop.
+//! * A [`LifecycleStateMachine`] registers the broker, sends its heartbeats, and asks for permission to stop.
 //!
 //! Both are state machines without I/O, clocks and threads. The caller sends the request that they return, and passes them the
 //! response or the failure, with the time since an arbitrary start. Each has one request in flight. They need no file: after a
@@ -27,10 +27,15 @@ mod offline_replay;
 mod transaction_buffer;
 mod uncommitted_batches;
 
-pub use broker_lifecycle::{Action, End, Heartbeat, Life, LifeAnswer, Refusal, Registration, Timing};
-pub use error::{Fatal, Setback};
-pub use fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
-pub use observer::{Observer, Progress};
+pub use broker_lifecycle::{
+    Heartbeat, LifecycleAction, LifecycleOutcome, LifecycleResponse, LifecycleStateMachine, LifecycleTimeouts,
+    Registration, RegistrationError,
+};
+pub use error::{FatalFetchError, RetriableError};
+pub use fetch_messages::{
+    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, ReportedLeader, SnapshotAnswer,
+};
+pub use observer::{ImageUpdate, Observer};
 pub use offline_replay::{ReplayError, replay};
 
 #[cfg(test)]

@@ -17,9 +17,11 @@ use record::{BrokerId, Offset, Uuid};
 
 use crate::checkpoint_download::CheckpointDownload;
 use crate::controller_discovery::ControllerDiscovery;
-use crate::error::{Fatal, FetchFailure, Setback};
+use crate::error::{FatalFetchError, FetchFailure, RetriableError};
 use crate::error_codes::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
-use crate::fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, SnapshotAnswer, Wanted};
+use crate::fetch_messages::{
+    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, SnapshotAnswer,
+};
 use crate::transaction_buffer::TransactionBuffer;
 use crate::uncommitted_batches::UncommittedBatches;
 
@@ -44,14 +46,14 @@ pub struct Observer {
 
 /// The effects of a response.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct ImageUpdate {
     /// The new cluster metadata, if the response changed it.
     pub image: Option<Arc<Image>>,
     /// The ids of the topics that the log deletes before the end of `image`, as far as the observer has read their deletions. Those before a
     /// checkpoint are unknown.
     pub removed_topics: Vec<Uuid>,
     /// The reason why the observer must ask again, for the log of this node.
-    pub setback: Option<Setback>,
+    pub setback: Option<RetriableError>,
 }
 
 impl Observer {
@@ -59,7 +61,7 @@ impl Observer {
     ///
     /// # Panics
     /// If `bootstrap` is empty.
-    pub fn new(cluster_id: Uuid, bootstrap: Vec<Address>) -> Observer {
+    pub fn new(cluster_id: Uuid, bootstrap: Vec<ControllerAddress>) -> Observer {
         Observer {
             discovery: ControllerDiscovery::new(bootstrap),
             image: Arc::new(Image::new(cluster_id)),
@@ -73,12 +75,12 @@ impl Observer {
     }
 
     /// Returns the request to send next.
-    pub fn next_request(&self) -> FetchPosition {
+    pub fn next_request(&self) -> NextMetadataFetch {
         let wanted = match &self.download {
-            Some(download) => Wanted::Snapshot { id: download.id(), position: download.position() },
-            None => Wanted::Log { end: self.tail.end(), high_watermark: self.high_watermark },
+            Some(download) => FetchTarget::Snapshot { id: download.id(), position: download.position() },
+            None => FetchTarget::Log { end: self.tail.end(), high_watermark: self.high_watermark },
         };
-        FetchPosition {
+        NextMetadataFetch {
             controller: self.discovery.address().clone(),
             not_before: self.discovery.not_before(),
             leader_epoch: self.discovery.epoch(),
@@ -87,7 +89,7 @@ impl Observer {
     }
 
     /// Returns the node id and the address of the active controller; `None` while the observer searches for it.
-    pub fn controller(&self) -> Option<(BrokerId, &Address)> {
+    pub fn controller(&self) -> Option<(BrokerId, &ControllerAddress)> {
         self.discovery.active().map(|id| (id, self.discovery.address()))
     }
 
@@ -95,16 +97,16 @@ impl Observer {
     ///
     /// # Errors
     /// The node can't follow the log any longer and must stop.
-    pub fn receive(&mut self, answer: &Answer<'_>, now: Duration) -> Result<Progress, Fatal> {
+    pub fn receive(&mut self, answer: &FetchResult<'_>, now: Duration) -> Result<ImageUpdate, FatalFetchError> {
         let outcome = match answer {
-            Answer::Fetch(answer) => self.fetched(answer, now),
-            Answer::Snapshot(answer) => self.downloaded(answer, now),
-            Answer::Nothing => Err(Setback::NoResponse.into()),
+            FetchResult::Fetch(answer) => self.fetched(answer, now),
+            FetchResult::Snapshot(answer) => self.downloaded(answer, now),
+            FetchResult::Nothing => Err(RetriableError::NoResponse.into()),
         };
         let setback = match outcome {
             Ok(()) => None,
             Err(FetchFailure::Fatal(fatal)) => return Err(fatal),
-            Err(FetchFailure::Setback(setback)) => {
+            Err(FetchFailure::RetriableError(setback)) => {
                 self.discovery.search(now);
                 Some(setback)
             }
@@ -112,7 +114,7 @@ impl Observer {
         let image = self.publish();
         // Deletions are reported together with the first image that lacks the topics.
         let removed_topics = if image.is_some() { std::mem::take(&mut self.removed_topics) } else { Vec::new() };
-        Ok(Progress { image, removed_topics, setback })
+        Ok(ImageUpdate { image, removed_topics, setback })
     }
 
     fn fetched(&mut self, answer: &FetchAnswer<'_>, now: Duration) -> Result<(), FetchFailure> {
@@ -138,13 +140,13 @@ impl Observer {
     fn truncate(&mut self, diverging: LogEnd) -> Result<(), FetchFailure> {
         let (before, applied) = (self.tail.end(), self.tail.start().offset);
         // Applied records were committed. A controller without them has lost data, and an image can't go back.
-        self.tail.truncate(diverging).map_err(|to| Fatal::Truncated { to, applied })?;
+        self.tail.truncate(diverging).map_err(|to| FatalFetchError::Truncated { to, applied })?;
         // The same request would get the same response, so the observer must pause.
-        if self.tail.end() == before { Err(Setback::NoProgress(before.offset).into()) } else { Ok(()) }
+        if self.tail.end() == before { Err(RetriableError::NoProgress(before.offset).into()) } else { Ok(()) }
     }
 
     /// Applies the stored batches below the high watermark, all at once, because each new image costs a copy of its changed parts.
-    fn apply(&mut self) -> Result<(), Fatal> {
+    fn apply(&mut self) -> Result<(), FatalFetchError> {
         // Only committed batches are decoded. Those above the high watermark may still be truncated.
         while let Some(bytes) = self.tail.take(self.high_watermark) {
             self.staged.push(Batch::decode(&bytes)?)?;
@@ -165,11 +167,11 @@ impl Observer {
     fn begin_download(&mut self, id: LogEnd) -> Result<(), FetchFailure> {
         let applied = self.tail.start();
         if id.offset <= Offset(0) || id == applied {
-            return Err(Setback::NoProgress(applied.offset).into());
+            return Err(RetriableError::NoProgress(applied.offset).into());
         }
         // An older checkpoint would take the image back in time.
         if id.offset <= applied.offset {
-            return Err(Fatal::Truncated { to: id.offset, applied: applied.offset }.into());
+            return Err(FatalFetchError::Truncated { to: id.offset, applied: applied.offset }.into());
         }
         self.download = Some(CheckpointDownload::new(id));
         Ok(())
@@ -184,7 +186,7 @@ impl Observer {
         if !self.discovery.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
-        let Some(mut download) = self.download.take() else { return Err(Setback::WrongPart(answer.id).into()) };
+        let Some(mut download) = self.download.take() else { return Err(RetriableError::WrongPart(answer.id).into()) };
         if download.append(answer)? {
             return self.restore(&download);
         }
@@ -200,7 +202,7 @@ impl Observer {
             // Another download can cure damage, but not an unknown or contradictory record.
             Err(CheckpointError::Decode(error)) if !is_damage(&error) => return Err(error.into()),
             Err(CheckpointError::Apply(error)) => return Err(error.into()),
-            Err(_) => return Err(Setback::WrongPart(id).into()),
+            Err(_) => return Err(RetriableError::WrongPart(id).into()),
         };
         self.discovery.learn(&checkpoint.voters);
         self.image = Arc::new(checkpoint.image);

@@ -4,7 +4,7 @@ use metadata::checkpoint::{self, CheckpointError};
 use metadata::{Image, LogEnd, batches};
 use record::Uuid;
 
-use crate::error::Fatal;
+use crate::error::FatalFetchError;
 use crate::transaction_buffer::TransactionBuffer;
 
 /// The reason why a metadata log can't be added up.
@@ -15,7 +15,7 @@ pub enum ReplayError {
     Checkpoint(#[from] CheckpointError),
     /// A record of the log is damaged or unknown, or contradicts the records before it.
     #[error(transparent)]
-    Log(#[from] Fatal),
+    Log(#[from] FatalFetchError),
     /// A controller stopped between the first and the last record of a transaction (KIP-868). The next one must end the transaction.
     #[error("the log ends within a transaction: start the controllers once more, and stop them")]
     Unfinished,
@@ -36,7 +36,7 @@ pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> R
     };
     let (mut staged, mut end) = (TransactionBuffer::default(), image.end());
     for batch in batches(log) {
-        let batch = batch.map_err(Fatal::from)?;
+        let batch = batch.map_err(FatalFetchError::from)?;
         if batch.base_offset != end.offset {
             return Err(ReplayError::Missing(end.offset.0));
         }
@@ -44,7 +44,9 @@ pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> R
         staged.push(batch)?;
     }
     let image = match staged.take(image.end().offset) {
-        Some(batch) => image.after(&batch).map_err(Fatal::from)?.expect("the batch begins at the end of the image"),
+        Some(batch) => {
+            image.after(&batch).map_err(FatalFetchError::from)?.expect("the batch begins at the end of the image")
+        }
         None => image,
     };
     // The records of an open transaction are still in the buffer.

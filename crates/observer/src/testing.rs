@@ -6,8 +6,10 @@ use metadata::{Batch, LogEnd};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_LEADER_OR_FOLLOWER, SNAPSHOT_NOT_FOUND, UNKNOWN_LEADER_EPOCH};
-use crate::fetch_messages::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer, Wanted};
-use crate::{Fatal, Observer, Progress};
+use crate::fetch_messages::{
+    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, ReportedLeader, SnapshotAnswer,
+};
+use crate::{FatalFetchError, ImageUpdate, Observer};
 
 pub(crate) const CLUSTER: Uuid = Uuid([7; 16]);
 
@@ -68,11 +70,14 @@ impl FakeQuorum {
     }
 
     /// Answers the observer's next request.
-    pub(crate) fn exchange(&self, observer: &mut Observer, now: Duration) -> Result<Progress, Fatal> {
+    pub(crate) fn exchange(&self, observer: &mut Observer, now: Duration) -> Result<ImageUpdate, FatalFetchError> {
         let request = observer.next_request();
         let asked = request.controller.port;
-        let leader =
-            Leader { id: BrokerId(i32::from(self.leader)), epoch: self.epoch, address: Some(address(self.leader)) };
+        let leader = ReportedLeader {
+            id: BrokerId(i32::from(self.leader)),
+            epoch: self.epoch,
+            address: Some(address(self.leader)),
+        };
         let error_code = match request.leader_epoch {
             epoch if epoch < self.epoch => FENCED_LEADER_EPOCH,
             epoch if epoch > self.epoch => UNKNOWN_LEADER_EPOCH,
@@ -89,34 +94,45 @@ impl FakeQuorum {
             records: &[],
         };
         let answer = match request.wanted {
-            Wanted::Log { end, .. } if error_code == NONE => {
+            FetchTarget::Log { end, .. } if error_code == NONE => {
                 let known = self.end_of_epoch(end.epoch);
                 match &self.checkpoint {
                     Some((id, _)) if end.offset == Offset(0) => fetched.snapshot_id = Some(*id),
                     _ if known.epoch != end.epoch || known.offset < end.offset => fetched.diverging_epoch = Some(known),
                     _ => fetched.records = &records,
                 }
-                Answer::Fetch(fetched)
+                FetchResult::Fetch(fetched)
             }
-            Wanted::Log { .. } => Answer::Fetch(fetched),
-            Wanted::Snapshot { id, position } => {
+            FetchTarget::Log { .. } => FetchResult::Fetch(fetched),
+            FetchTarget::Snapshot { id, position } => {
                 let checkpoint = self.checkpoint.as_ref().filter(|(newest, _)| *newest == id && error_code == NONE);
                 let all = checkpoint.map_or(&[][..], |(_, bytes)| bytes);
                 let error_code = if error_code == NONE && all.is_empty() { SNAPSHOT_NOT_FOUND } else { error_code };
                 let rest = all.get(position as usize..).unwrap_or_default();
                 let bytes = &rest[..rest.len().min(self.max_bytes)];
-                Answer::Snapshot(SnapshotAnswer { error_code, leader, id, size: all.len() as u64, position, bytes })
+                FetchResult::Snapshot(SnapshotAnswer {
+                    error_code,
+                    leader,
+                    id,
+                    size: all.len() as u64,
+                    position,
+                    bytes,
+                })
             }
         };
         observer.receive(&answer, now)
     }
 
     /// Answers requests until the observer has the whole log. Returns the last image.
-    pub(crate) fn follow(&self, observer: &mut Observer) -> Result<Option<std::sync::Arc<metadata::Image>>, Fatal> {
+    pub(crate) fn follow(
+        &self,
+        observer: &mut Observer,
+    ) -> Result<Option<std::sync::Arc<metadata::Image>>, FatalFetchError> {
         let mut image = None;
         for step in 0..10_000 {
             image = self.exchange(observer, Duration::from_secs(step))?.image.or(image);
-            if observer.next_request().wanted == (Wanted::Log { end: self.end(), high_watermark: self.high_watermark })
+            if observer.next_request().wanted
+                == (FetchTarget::Log { end: self.end(), high_watermark: self.high_watermark })
             {
                 return Ok(image);
             }
@@ -131,8 +147,8 @@ impl FakeQuorum {
     }
 
     /// Returns the batches after the end of the request, the last one cut at `max_bytes`, but at least one.
-    fn records(&self, request: &FetchPosition) -> Vec<u8> {
-        let Wanted::Log { end: from, .. } = request.wanted else { return Vec::new() };
+    fn records(&self, request: &NextMetadataFetch) -> Vec<u8> {
+        let FetchTarget::Log { end: from, .. } = request.wanted else { return Vec::new() };
         let mut batches = self.log.iter().filter(|(end, _)| end.offset > from.offset).map(|(_, bytes)| bytes);
         let mut records = batches.next().cloned().unwrap_or_default();
         let limit = self.max_bytes.max(records.len());
@@ -142,6 +158,6 @@ impl FakeQuorum {
     }
 }
 
-pub(crate) fn address(node: u16) -> Address {
-    Address { host: "controller".into(), port: node }
+pub(crate) fn address(node: u16) -> ControllerAddress {
+    ControllerAddress { host: "controller".into(), port: node }
 }

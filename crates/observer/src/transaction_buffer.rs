@@ -7,7 +7,7 @@ use metadata::records::NoOpRecord;
 use metadata::{Batch, LogEnd, Record};
 use record::Offset;
 
-use crate::error::Fatal;
+use crate::error::FatalFetchError;
 
 /// The records of all committed batches that the image doesn't contain.
 #[derive(Debug, Default)]
@@ -24,10 +24,10 @@ pub(crate) struct TransactionBuffer {
 
 impl TransactionBuffer {
     /// Appends the records of the next committed batch.
-    pub(crate) fn push(&mut self, batch: Batch) -> Result<(), Fatal> {
+    pub(crate) fn push(&mut self, batch: Batch) -> Result<(), FatalFetchError> {
         let (base_offset, end, timestamp_ms) = (batch.base_offset, batch.end(), batch.timestamp_ms);
         for record in batch.records {
-            let out_of_order = Fatal::Transaction { batch: base_offset, record: record.name() };
+            let out_of_order = FatalFetchError::Transaction { batch: base_offset, record: record.name() };
             match &record {
                 Record::BeginTransaction(_) if self.begun.is_some() => return Err(out_of_order),
                 Record::BeginTransaction(_) => self.begun = Some(self.records.len()),

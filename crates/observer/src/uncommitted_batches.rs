@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use metadata::{DecodeError, LogEnd};
 use record::{LeaderEpoch, Offset};
 
-use crate::error::Setback;
+use crate::error::RetriableError;
 
 /// The size in bytes from which no more batches are stored. A controller that can't commit must not fill the memory of others.
 const MAX_BYTES: usize = 64 << 20;
@@ -42,10 +42,10 @@ impl UncommittedBatches {
 
     /// Stores the whole batches in `records`, which a controller of epoch `leader_epoch` sent. Ignores those that are stored
     /// already.
-    pub(crate) fn append(&mut self, records: &[u8], leader_epoch: LeaderEpoch) -> Result<(), Setback> {
+    pub(crate) fn append(&mut self, records: &[u8], leader_epoch: LeaderEpoch) -> Result<(), RetriableError> {
         let before = self.end();
         for batch in record::batches(records) {
-            let batch = batch.map_err(|error| Setback::Damaged(DecodeError::Batch(error)))?;
+            let batch = batch.map_err(|error| RetriableError::Damaged(DecodeError::Batch(error)))?;
             let (header, end) = (batch.header(), self.end());
             // A response may begin with batches that are here already.
             if header.next_offset() <= end.offset {
@@ -57,16 +57,20 @@ impl UncommittedBatches {
             let epoch = header.partition_leader_epoch;
             // Epochs never fall along the log, and no record is newer than the controller that sends it.
             if header.base_offset != end.offset || epoch < end.epoch || epoch > leader_epoch {
-                return Err(Setback::Misplaced { expected: end.offset, got: header.base_offset });
+                return Err(RetriableError::Misplaced { expected: end.offset, got: header.base_offset });
             }
             if !batch.crc_ok() {
-                return Err(Setback::Damaged(DecodeError::Checksum(header.base_offset)));
+                return Err(RetriableError::Damaged(DecodeError::Checksum(header.base_offset)));
             }
             self.bytes += batch.bytes().len();
             let end = LogEnd { offset: header.next_offset(), epoch };
             self.batches.push_back(FetchedBatch { end, bytes: batch.bytes().to_vec() });
         }
-        if self.end() == before && !records.is_empty() { Err(Setback::NoProgress(before.offset)) } else { Ok(()) }
+        if self.end() == before && !records.is_empty() {
+            Err(RetriableError::NoProgress(before.offset))
+        } else {
+            Ok(())
+        }
     }
 
     /// Removes the batches that the controller's log doesn't have, which ends epoch `diverging.epoch` at `diverging.offset`.

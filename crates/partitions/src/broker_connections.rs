@@ -16,7 +16,7 @@ use crate::view::View;
 
 /// The settings of connections from this node to other brokers, and the source of their addresses.
 #[derive(Clone)]
-pub struct BrokerRoute {
+pub struct BrokerConnectOptions {
     /// The latest view of the cluster, with the addresses of the brokers.
     pub published: Arc<ArcSwap<View>>,
     /// The name of the listener at which brokers connect to each other.
@@ -36,8 +36,8 @@ pub struct BrokerConnections {
 
 impl BrokerConnections {
     /// Creates the connections, which run on `runtime`. None is open yet.
-    pub fn new(runtime: &Handle, route: BrokerRoute) -> BrokerConnections {
-        let BrokerRoute { published, listener, link } = route;
+    pub fn new(runtime: &Handle, route: BrokerConnectOptions) -> BrokerConnections {
+        let BrokerConnectOptions { published, listener, link } = route;
         let (protocol, request_timeout) = (protocol_of(&link.connect), link.connect.request_timeout);
         BrokerConnections { links: Links::new(runtime.clone(), link), published, listener, protocol, request_timeout }
     }
@@ -79,7 +79,7 @@ pub struct ProducerConnections([BrokerConnections; CONNECTIONS_PER_BROKER]);
 
 impl ProducerConnections {
     /// Creates the connections, which run on `runtime`. None is open yet.
-    pub fn new(runtime: &Handle, route: &BrokerRoute) -> ProducerConnections {
+    pub fn new(runtime: &Handle, route: &BrokerConnectOptions) -> ProducerConnections {
         ProducerConnections(std::array::from_fn(|_| BrokerConnections::new(runtime, route.clone())))
     }
 

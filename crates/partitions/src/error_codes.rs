@@ -1,38 +1,42 @@
 //! Converts the errors of logs, batches and metadata to Apache Kafka's error codes. No other file does this.
 
 use metadata::Refusal;
-use record::{Invalid, InvalidKind, RecordFault};
-use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StaleEnd};
+use record::{InvalidBatch, InvalidBatchKind, InvalidRecordReport};
+use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StaleMarkerError};
 use wire::{ErrorCode, KafkaError};
 
 use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError};
 
 /// Returns whether the response to a Produce request contains the message that [`invalid_batch`] returns for the error `invalid`.
 /// For most errors Apache Kafka sends only the code, and clients show a message of their own.
-pub fn sends_message(invalid: &Invalid) -> bool {
-    let only_in_ottla =
-        matches!(invalid, Invalid::UnknownCodec { .. } | Invalid::DeleteHorizon | Invalid::OffsetDelta { .. });
-    let also_in_kafka =
-        matches!(invalid, Invalid::UnknownMagic { .. } | Invalid::BatchLength { .. } | Invalid::NoKey { .. });
-    only_in_ottla || also_in_kafka || matches!(invalid.kind(), InvalidKind::InvalidTimestamp)
+pub fn sends_message(invalid: &InvalidBatch) -> bool {
+    let only_in_ottla = matches!(
+        invalid,
+        InvalidBatch::UnknownCodec { .. } | InvalidBatch::DeleteHorizon | InvalidBatch::OffsetDelta { .. }
+    );
+    let also_in_kafka = matches!(
+        invalid,
+        InvalidBatch::UnknownMagic { .. } | InvalidBatch::BatchLength { .. } | InvalidBatch::NoKey { .. }
+    );
+    only_in_ottla || also_in_kafka || matches!(invalid.kind(), InvalidBatchKind::InvalidTimestamp)
 }
 
 /// Returns the error for a client whose batch was invalid and wasn't appended. `faults` are the invalid records, if the error is
 /// about single records.
-pub fn invalid_batch(invalid: &Invalid, faults: &[RecordFault]) -> KafkaError {
+pub fn invalid_batch(invalid: &InvalidBatch, faults: &[InvalidRecordReport]) -> KafkaError {
     let code = match invalid.kind() {
-        InvalidKind::CorruptMessage => ErrorCode::CORRUPT_MESSAGE,
-        InvalidKind::InvalidRecord => ErrorCode::INVALID_RECORD,
-        InvalidKind::InvalidTimestamp => ErrorCode::INVALID_TIMESTAMP,
-        InvalidKind::MessageTooLarge => ErrorCode::MESSAGE_TOO_LARGE,
-        InvalidKind::RecordListTooLarge => ErrorCode::RECORD_LIST_TOO_LARGE,
+        InvalidBatchKind::CorruptMessage => ErrorCode::CORRUPT_MESSAGE,
+        InvalidBatchKind::InvalidRecord => ErrorCode::INVALID_RECORD,
+        InvalidBatchKind::InvalidTimestamp => ErrorCode::INVALID_TIMESTAMP,
+        InvalidBatchKind::MessageTooLarge => ErrorCode::MESSAGE_TOO_LARGE,
+        InvalidBatchKind::RecordListTooLarge => ErrorCode::RECORD_LIST_TOO_LARGE,
     };
     match code {
         // Apache Kafka's message. The response names the records in a field of its own.
         ErrorCode::INVALID_TIMESTAMP => {
             KafkaError::new(code, "One or more records have been rejected due to invalid timestamp")
         }
-        _ if matches!(invalid, Invalid::NoKey { .. }) && !faults.is_empty() => {
+        _ if matches!(invalid, InvalidBatch::NoKey { .. }) && !faults.is_empty() => {
             KafkaError::new(code, rejected_records(faults))
         }
         _ => KafkaError::new(code, invalid.to_string()),
@@ -40,8 +44,9 @@ pub fn invalid_batch(invalid: &Invalid, faults: &[RecordFault]) -> KafkaError {
 }
 
 /// Returns Apache Kafka's message for a batch with invalid records. The message describes the first three of them.
-fn rejected_records(faults: &[RecordFault]) -> String {
-    let fault = |fault: &RecordFault| format!("RecordError(batchIndex={}, message='{}')", fault.index, fault.message);
+fn rejected_records(faults: &[InvalidRecordReport]) -> String {
+    let fault =
+        |fault: &InvalidRecordReport| format!("RecordError(batchIndex={}, message='{}')", fault.index, fault.message);
     let first: Vec<_> = faults.iter().take(3).map(fault).collect();
     format!(
         "One or more records have been rejected due to {} record errors in total, and only showing the first three \
@@ -56,7 +61,7 @@ pub fn sequence_failure(error: &SequenceError) -> KafkaError {
     let code = match error {
         SequenceError::OutOfOrder { .. } => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
         SequenceError::StaleEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
-        SequenceError::NotEnrolled { .. } | SequenceError::OutsideTransaction { .. } => ErrorCode::INVALID_TXN_STATE,
+        SequenceError::NotVerified { .. } | SequenceError::OutsideTransaction { .. } => ErrorCode::INVALID_TXN_STATE,
     };
     KafkaError::new(code, error.to_string())
 }
@@ -81,8 +86,10 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
 pub fn end_transaction_failure(error: &MarkerAppendError) -> ErrorCode {
     match error {
         MarkerAppendError::Partition(error) => append_failure(error).code,
-        MarkerAppendError::Log(EndTransactionError::Stale(StaleEnd::Epoch { .. })) => ErrorCode::INVALID_PRODUCER_EPOCH,
-        MarkerAppendError::Log(EndTransactionError::Stale(StaleEnd::Coordinator { .. })) => {
+        MarkerAppendError::Log(EndTransactionError::Stale(StaleMarkerError::Epoch { .. })) => {
+            ErrorCode::INVALID_PRODUCER_EPOCH
+        }
+        MarkerAppendError::Log(EndTransactionError::Stale(StaleMarkerError::Coordinator { .. })) => {
             ErrorCode::TRANSACTION_COORDINATOR_FENCED
         }
         MarkerAppendError::Log(EndTransactionError::Append(AppendError::StorageFull)) => disk_full().code,

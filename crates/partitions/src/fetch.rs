@@ -10,8 +10,10 @@ mod session_cache;
 mod session_partitions;
 
 pub use limits::{FetchLimits, READ_COMMITTED, READ_UNCOMMITTED};
-pub use partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TOPIC_IDS_FROM};
-pub use requester::{FetchClient, FollowerBroker, LeaderSide, is_from_follower};
+pub use partition_read::{
+    FetchedTopic, PartitionRead, PartitionRequest, ReadAttemptOptions, ReadTotals, TOPIC_IDS_FROM,
+};
+pub use requester::{FetchRequester, FollowerBroker, LeaderFetchContext, is_from_follower};
 pub use session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, UpdatedSession};
 pub use session_cache::{FetchSessions, SessionOwner};
-pub use session_partitions::{NewSessionPartition, PartitionChange, SessionPartitions};
+pub use session_partitions::{NewSessionPartition, SessionPartitionChange, SessionPartitions};

@@ -16,7 +16,7 @@ use config::{ThrottledRates, TopicConfig, cordon, in_force};
 use host::Pool;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{DirContents, Leftover, LeftoverKind, Log, LogDir, MoveResult, SyncedTopics};
+use storage::{DirContents, LeftoverDir, LeftoverKind, Log, LogDir, MoveResult, SyncedTopics};
 
 use crate::internal_topics::is_internal;
 use crate::log_dirs::{DuplicateLogError, ListedLogs, LogDirs, Trash, in_parallel};
@@ -24,16 +24,16 @@ use crate::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicS
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
-pub use log_dir_move::{FinishedCopy, LogDirMove};
+pub use log_dir_move::{FinishedFutureLog, LogDirMove};
 pub use log_opener::LogOpener;
 use log_opener::{LogToOpen, LogUnavailableError};
-pub use logs_open_flag::LogsOpen;
+pub use logs_open_flag::LogsOpenFlag;
 pub use replica_integrity::{DoubtfulReplicas, ReplicaIntegrity};
 pub use stray_logs::KnownTopics;
 use stray_logs::LogOwner;
 
 /// The parts of a node that replicate its partitions.
-pub struct ReplicationParts {
+pub struct ReplicationContext {
     /// The threads that copy partitions from other brokers.
     pub followers: ReplicaFetchers,
     /// The queue of partitions whose in-sync set should change.
@@ -59,7 +59,7 @@ pub struct HostedLogs {
     flush_pools: Vec<Arc<Pool>>,
     /// One queue for each log directory.
     flush_queues: Vec<FlushQueue<Partition>>,
-    replication: ReplicationParts,
+    replication: ReplicationContext,
     trash: Trash,
     /// `true` once [`HostedLogs::compare_with_metadata`] has sorted the logs on disk. No log may be opened before.
     is_compared: bool,
@@ -80,7 +80,7 @@ impl HostedLogs {
         cordoned: Vec<String>,
         flush_pools: Vec<Arc<Pool>>,
         trash: Trash,
-        replication: ReplicationParts,
+        replication: ReplicationContext,
     ) -> HostedLogs {
         let queue = |pool| FlushQueue::new(pool, Arc::clone(&opener.metrics), Partition::flush);
         let flush_queues = flush_pools.iter().map(queue).collect();
@@ -149,7 +149,7 @@ impl HostedLogs {
         &self,
         dir: &LogDir,
         known: &KnownTopics<'_>,
-        leftovers: &mut Vec<Leftover>,
+        leftovers: &mut Vec<LeftoverDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
         let DirContents { logs, leftovers: found } = dir.contents()?;
         leftovers.extend(found);
@@ -186,13 +186,13 @@ impl HostedLogs {
     /// Replaces the log of a partition by its copy in another log directory. Returns the topic with the partition in its new
     /// directory; `None` when the move was cancelled, or the partition is no longer open in `view`, the present view of the
     /// cluster.
-    pub fn replace_log(&mut self, view: &View, finished: FinishedCopy, now: Duration) -> Option<HostedTopic> {
-        let FinishedCopy { partition_move, copy, truncations } = finished;
-        let (partition, index) = (&partition_move.partition, partition_move.partition.index());
-        let hosted = view.topic_by_id(partition_move.topic_id).filter(|_| partition_move.is_wanted());
+    pub fn replace_log(&mut self, view: &View, finished: FinishedFutureLog, now: Duration) -> Option<HostedTopic> {
+        let FinishedFutureLog { log_dir_move, copy, truncations } = finished;
+        let (partition, index) = (&log_dir_move.partition, log_dir_move.partition.index());
+        let hosted = view.topic_by_id(log_dir_move.topic_id).filter(|_| log_dir_move.is_wanted());
         let is_open =
             |hosted: &&HostedTopic| hosted.open_partition(index).is_some_and(|one| Arc::ptr_eq(one, partition));
-        let topic = view.image().topic_by_id(partition_move.topic_id);
+        let topic = view.image().topic_by_id(log_dir_move.topic_id);
         let (Some(hosted), Some(topic)) = (hosted.filter(is_open), topic) else {
             copy.abandon();
             return None;
@@ -463,7 +463,7 @@ impl HostedLogs {
         let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordon::KEY));
         let entries = own.map_or_else(|| self.static_cordoned.clone(), cordon::entries);
         self.opener.dirs.cordon(&entries);
-        let ReplicationParts { throttles, rates, .. } = &self.replication;
+        let ReplicationContext { throttles, rates, .. } = &self.replication;
         throttles.set_rates(in_force::throttled_rates(*rates, image, self.broker));
         let defaults = self.defaults_of(image);
         let defaults_changed = defaults != self.defaults;

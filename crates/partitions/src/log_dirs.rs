@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use config::cordon;
 use host::absolute;
 use record::Uuid;
-use storage::{Leftover, LeftoverKind, LogDir};
+use storage::{LeftoverDir, LeftoverKind, LogDir};
 
 use preferred_dirs::PreferredDirs;
 pub use trash::Trash;
@@ -247,7 +247,7 @@ impl LogDirs {
     ///
     /// # Errors
     /// A log lies in two directories, and neither is known to be the older one.
-    pub fn resolve_duplicates(&self) -> Result<Vec<(usize, Leftover)>, DuplicateLogError> {
+    pub fn resolve_duplicates(&self) -> Result<Vec<(usize, LeftoverDir)>, DuplicateLogError> {
         let set_aside = if self.dirs.len() > 1 { self.set_older_aside()? } else { Vec::new() };
         if self.may_hide_logs() {
             self.working().for_each(|(_, dir)| dir.claim_logs());
@@ -266,7 +266,7 @@ impl LogDirs {
         self.dirs.iter().any(|dir| dir.claims_logs())
     }
 
-    fn set_older_aside(&self) -> Result<Vec<(usize, Leftover)>, DuplicateLogError> {
+    fn set_older_aside(&self) -> Result<Vec<(usize, LeftoverDir)>, DuplicateLogError> {
         let (mut set_aside, mut seen) = (Vec::new(), HashMap::new());
         for (index, dir) in self.working() {
             let logs = match dir.all_logs() {

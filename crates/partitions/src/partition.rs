@@ -34,11 +34,11 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use config::TopicConfig;
-use config::topic::Cleanup;
+use config::topic::CleanupPolicy;
 use metrics::page_cache::CachedBytes;
 use metrics::partition_traffic::PartitionTraffic;
-use record::{LeaderEpoch, Offset, PartitionIndex, ProducedBatch, Rules, Timestamp, TopicId};
-use storage::{ActiveProducer, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader, Outcomes};
+use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId};
+use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
 pub use ack_point::AckPoint;
@@ -48,7 +48,7 @@ pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, Re
 pub use fetch_session_changes::FetchSessionChanges;
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use follower::{FetchPosition, FollowerAppendError, LeaderOffsets, RemovedFiles, Truncation};
+pub use follower::{FollowerAppendError, LeaderOffsets, NextMetadataFetch, RemovedFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
@@ -101,7 +101,7 @@ pub struct TopicSettings {
 
 /// The end up to which a client reads a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadEnd {
+pub enum ReadUpperBound {
     /// The high watermark: consumers read only records that all replicas in sync have.
     HighWatermark,
     /// The last stable offset: some consumers read only records of transactions that have ended.
@@ -208,15 +208,15 @@ impl Partition {
     }
 
     /// Returns the policies of the topic's `cleanup.policy`.
-    pub fn cleanup(&self) -> Cleanup {
+    pub fn cleanup(&self) -> CleanupPolicy {
         self.settings.load().topic.cleanup
     }
 
     /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed timestamps.
-    pub fn rules(&self, now: Timestamp) -> Rules {
+    pub fn rules(&self, now: Timestamp) -> ProduceRules {
         let settings = self.settings.load();
         let topic = &settings.topic;
-        Rules {
+        ProduceRules {
             max_message_bytes: topic.max_message_bytes,
             max_segment_bytes: topic.segment_bytes,
             now,
@@ -239,7 +239,7 @@ impl Partition {
         self: &Arc<Self>,
         batches: &[ProducedBatch<'_>],
         now: Timestamp,
-        outcomes: &mut Outcomes,
+        outcomes: &mut AppendOutcomes,
     ) -> Result<AckPoint, PartitionAppendError> {
         let decided = outcomes.len();
         let (appended, tenure) = self.log.with(|log| {
@@ -390,11 +390,11 @@ impl Partition {
     }
 
     /// Returns the present position of an end up to which clients read the partition.
-    pub fn read_end(&self, end: ReadEnd) -> LogPosition {
+    pub fn read_end(&self, end: ReadUpperBound) -> LogPosition {
         match end {
-            ReadEnd::HighWatermark => self.high_watermark(),
-            ReadEnd::LastStable => self.last_stable(),
-            ReadEnd::LogEnd => self.reader.end(),
+            ReadUpperBound::HighWatermark => self.high_watermark(),
+            ReadUpperBound::LastStable => self.last_stable(),
+            ReadUpperBound::LogEnd => self.reader.end(),
         }
     }
 
@@ -421,10 +421,10 @@ impl Partition {
 
     /// Returns the registrations of fetches that wait until `end` rises. Those of followers are woken also when the high watermark
     /// rises. Returns `None` for followers of a partition that has none.
-    pub fn waiters(&self, end: ReadEnd) -> Option<&Waiters> {
+    pub fn waiters(&self, end: ReadUpperBound) -> Option<&Waiters> {
         match end {
-            ReadEnd::HighWatermark | ReadEnd::LastStable => Some(&self.fetch_waiters),
-            ReadEnd::LogEnd => self.replication.get().map(|replication| &replication.follower_waiters),
+            ReadUpperBound::HighWatermark | ReadUpperBound::LastStable => Some(&self.fetch_waiters),
+            ReadUpperBound::LogEnd => self.replication.get().map(|replication| &replication.follower_waiters),
         }
     }
 

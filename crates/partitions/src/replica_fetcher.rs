@@ -43,12 +43,12 @@ use tokio::sync::oneshot;
 
 pub use appender::FollowerAppender;
 pub use fetch_loop::apply;
-pub use fetch_states::{FetchStates, NextStep};
+pub use fetch_states::{FetchStates, NextFetcherStep};
 pub use fetcher_task::FetcherContext;
 use fetcher_task::FetcherTask;
 pub use followed_partition::{FollowedPartition, PartitionKey};
 use partition_inbox::PartitionInbox;
-pub use requests::{FetchSizes, fetch_request};
+pub use requests::{FetchSizeLimits, fetch_request};
 pub use session::FollowerSession;
 
 /// The threads that copy partitions from other brokers. A clone is another handle to the same threads.
@@ -72,7 +72,7 @@ struct FetcherThread {
 impl ReplicaFetchers {
     /// Prepares the copying of partitions. The threads start with the first partitions.
     pub fn new(context: FetcherContext) -> ReplicaFetchers {
-        let threads = (0..context.copier.settings.threads.max(1)).map(|_| None).collect();
+        let threads = (0..context.appender.settings.threads.max(1)).map(|_| None).collect();
         ReplicaFetchers(Arc::new(FetcherThreadPool { context: Arc::new(context), threads: Mutex::new(Some(threads)) }))
     }
 

@@ -21,7 +21,7 @@ const UNKNOWN_PARTITIONS_MAX: usize = 10_000;
 #[derive(Clone, Default)]
 pub struct View {
     image: Arc<Image>,
-    quorum: Arc<quorum::Status>,
+    quorum: Arc<quorum::QuorumStatus>,
     /// The ACLs in force; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
@@ -86,12 +86,12 @@ impl View {
     }
 
     /// Returns the state of the quorum that keeps the metadata log: its leader, voters and offsets.
-    pub fn quorum(&self) -> &quorum::Status {
+    pub fn quorum(&self) -> &quorum::QuorumStatus {
         &self.quorum
     }
 
     /// Returns this view with a newer state of the quorum that keeps the metadata log.
-    pub fn with_quorum(self, quorum: quorum::Status) -> View {
+    pub fn with_quorum(self, quorum: quorum::QuorumStatus) -> View {
         View { quorum: Arc::new(quorum), ..self }
     }
 

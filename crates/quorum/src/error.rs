@@ -185,7 +185,7 @@ pub enum RecoverError {
 
 /// The reason why a message from another node was rejected. The receiver continues to work.
 #[derive(Debug, thiserror::Error)]
-pub enum StepError {
+pub enum RaftMessageError {
     /// The message is addressed to another member, whose identity is in the field. After the loss of its directory, a node rejects
     /// all messages to the member that it was before.
     #[error("the message is for node {0}")]

@@ -34,15 +34,15 @@ mod message;
 mod startup;
 mod storage;
 
-pub use consensus::raft_node::{Committed, Progress, Quorum};
-pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RecoverError, SnapshotError, StepError};
-pub use membership::change::Change;
+pub use consensus::raft_node::{CommittedBatch, Quorum, ReadyOutput};
+pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RaftMessageError, RecoverError, SnapshotError};
+pub use membership::change::MembershipChange;
 pub use membership::member::{MemberId, is_same_place};
-pub use membership::quorum_status::{Replica, Standing, Status};
-pub use membership::roster::{Roster, Verdict};
-pub use message::Message;
-pub use startup::lost_majority::{Recovered, begin_anew, recover};
-pub use startup::open::{Options, Start, VOTERS_MAX, has_member};
+pub use membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
+pub use membership::roster::{Roster, RosterVerdict};
+pub use message::RaftMessage;
+pub use startup::lost_majority::{QuorumRecoveryResult, begin_anew, recover};
+pub use startup::open::{Options, StartMode, VOTERS_MAX, has_member};
 
 #[cfg(test)]
 mod tests;

@@ -12,10 +12,10 @@ use crate::membership::member::MemberId;
 
 /// A message by which one member of the quorum replicates log entries, votes or acknowledges.
 ///
-/// After a message with a [snapshot](Message::is_snapshot), the leader sends its receiver nothing else until
+/// After a message with a [snapshot](RaftMessage::is_snapshot), the leader sends its receiver nothing else until
 /// [`crate::Quorum::report_snapshot`] is called.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Message {
+pub struct RaftMessage {
     /// The member that sends the message, with its present endpoints. A new member doesn't know the others yet and responds to
     /// these.
     pub(crate) sender: Arc<Voter>,
@@ -23,7 +23,7 @@ pub struct Message {
     pub(crate) inner: eraftpb::Message,
 }
 
-impl Message {
+impl RaftMessage {
     /// Returns the member that the message is for, with the endpoints at which the sender can reach it.
     pub fn to(&self) -> &Voter {
         &self.receiver
@@ -61,8 +61,8 @@ impl Message {
         w.into_bytes()
     }
 
-    /// Decodes a message that [`Message::encode`] encoded.
-    pub fn decode(bytes: &[u8]) -> Result<Message, DecodeError> {
+    /// Decodes a message that [`RaftMessage::encode`] encoded.
+    pub fn decode(bytes: &[u8]) -> Result<RaftMessage, DecodeError> {
         let mut r = Reader::new(bytes);
         let sender = member::member(&mut r)?;
         let receiver = member::member(&mut r)?;
@@ -87,7 +87,7 @@ impl Message {
             ..eraftpb::Message::default()
         };
         r.finish()?;
-        Ok(Message { sender: Arc::new(sender), receiver: Arc::new(receiver), inner })
+        Ok(RaftMessage { sender: Arc::new(sender), receiver: Arc::new(receiver), inner })
     }
 }
 

@@ -55,7 +55,7 @@ fn cost(batch: &[u8], rules: &ProduceRules, times: usize) -> std::io::Result<f64
     let before = cpu_seconds()?;
     for _ in 0..times {
         let mut checked = record::validate(batch, rules).expect("a good batch");
-        if rules.must_open(checked.header()) {
+        if rules.must_decompress(checked.header()) {
             record::decompress_and_check(&mut checked, rules, &mut { usize::MAX >> 1 }).expect("a good batch");
         }
         std::hint::black_box(&checked);

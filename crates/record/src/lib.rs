@@ -2,7 +2,7 @@
 //!
 //! The crate works on bytes that the caller owns. A [`Batch`] borrows them, [`validate()`] checks whether a producer may append
 //! them, [`stamp`] returns the only 16 bytes that a broker changes as a rule, and [`BatchBuilder`] builds new batches.
-//! [`FinishedBatches`] checks what a follower gets from its leader. The crate does no I/O, and a number in the input never decides
+//! [`ReplicatedBatches`] checks what a follower gets from its leader. The crate does no I/O, and a number in the input never decides
 //! how much memory it allocates.
 //!
 //! | module | holds |
@@ -43,12 +43,6 @@ mod test_batches;
 mod uuid;
 mod validation;
 
-pub use self::CompressionSetting as Encoding;
-pub use self::DecompressionLimits as Limits;
-pub use self::InvalidBatch as Invalid;
-pub use self::MalformedRecord as Malformed;
-pub use self::ProduceRules as Rules;
-pub use self::decompress_and_check as open;
 pub use batch::builder::BatchBuilder;
 pub use batch::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, STAMP_LEN, stamp};
 pub use batch::malformed_record::MalformedRecord;
@@ -59,13 +53,13 @@ pub use batch::{Batch, BatchError, Batches, batches};
 pub use codec::{CodecError, Compression, CompressionSetting, DecompressionLimits, compress, decompress};
 pub use crc::crc32c;
 pub use ids::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp};
-pub use replicated_batches::{FinishedBatches, FinishedError};
+pub use replicated_batches::{ReplicatedBatchError, ReplicatedBatches};
 pub use uuid::{ParseUuidError, TopicId, Uuid};
 pub use validation::decompress::decompress_and_check;
-pub use validation::invalid_batch::{InvalidBatch, InvalidKind};
+pub use validation::invalid_batch::{InvalidBatch, InvalidBatchKind};
 pub use validation::produce_rules::{ProduceRules, TimestampType};
 pub use validation::produced_batch::{ProducedBatch, validate};
-pub use validation::record_errors::{FaultBudget, MAX_FAULTS, RecordFault, record_faults};
+pub use validation::record_errors::{InvalidRecordReport, MAX_FAULTS, RecordErrorBudget, record_faults};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

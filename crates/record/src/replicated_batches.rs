@@ -1,6 +1,6 @@
 //! Replicated batches: those that a leader has appended to its log and sends to its followers.
 //!
-//! A follower stores them byte for byte. So [`FinishedBatches::check`] finds everything that could harm its log: damage on the way,
+//! A follower stores them byte for byte. So [`ReplicatedBatches::check`] finds everything that could harm its log: damage on the way,
 //! and offsets or leader epochs in the wrong order. It looks at no records, and thus takes control batches, compressed and
 //! transactional ones alike. Compaction leaves gaps between the batches and within them, and even batches without records.
 
@@ -11,7 +11,7 @@ use crate::ids::{LeaderEpoch, Offset};
 /// The whole batches in the records field of a Fetch response. Their checksums are right, their offsets ascend, and their leader
 /// epochs never fall.
 #[derive(Clone, Copy, Debug)]
-pub struct FinishedBatches<'a> {
+pub struct ReplicatedBatches<'a> {
     bytes: &'a [u8],
     /// The header of the last batch, or `None` if there are no batches.
     last: Option<BatchHeader>,
@@ -19,7 +19,7 @@ pub struct FinishedBatches<'a> {
 
 /// The reason why a follower can't store the batches that it got from a leader.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum FinishedError {
+pub enum ReplicatedBatchError {
     /// The bytes don't continue with a batch of format v2.
     #[error("there is no record batch at byte {position} of the leader's records: {reason}")]
     NoBatch {
@@ -64,7 +64,7 @@ pub enum FinishedError {
     /// The offsets of a batch are so large that those of later batches could overflow.
     #[error(
         "the batch at offset {base_offset} ends above the largest offset of a log, {}",
-        FinishedBatches::OFFSET_MAX
+        ReplicatedBatches::OFFSET_MAX
     )]
     TooLarge {
         /// The first offset of the batch.
@@ -82,23 +82,23 @@ pub enum FinishedError {
     },
 }
 
-impl<'a> FinishedBatches<'a> {
+impl<'a> ReplicatedBatches<'a> {
     /// The largest offset at which a batch from a leader may end.
     pub const OFFSET_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
     /// Checks `bytes`, the records field of a Fetch response. Computes each checksum once and allocates nothing.
     ///
     /// A leader sends a range of a file, which may end within a batch. That batch is left out.
-    pub fn check(bytes: &'a [u8]) -> Result<FinishedBatches<'a>, FinishedError> {
+    pub fn check(bytes: &'a [u8]) -> Result<ReplicatedBatches<'a>, ReplicatedBatchError> {
         let (mut position, mut last) = (0, None);
         for batch in batches(bytes) {
-            let batch = batch.map_err(|reason| FinishedError::NoBatch { position, reason })?;
+            let batch = batch.map_err(|reason| ReplicatedBatchError::NoBatch { position, reason })?;
             check_content(&batch)?;
             check_order(last.as_ref(), batch.header())?;
             position += batch.bytes().len();
             last = Some(*batch.header());
         }
-        Ok(FinishedBatches { bytes: &bytes[..position], last })
+        Ok(ReplicatedBatches { bytes: &bytes[..position], last })
     }
 
     /// Returns whether there is no whole batch.
@@ -123,36 +123,36 @@ impl<'a> FinishedBatches<'a> {
 
     /// Returns an iterator over the batches.
     pub fn iter(&self) -> impl Iterator<Item = Batch<'a>> + Clone + use<'a> {
-        batches(self.bytes).map(|batch| batch.expect("FinishedBatches::check has read the batch"))
+        batches(self.bytes).map(|batch| batch.expect("ReplicatedBatches::check has read the batch"))
     }
 }
 
-fn check_content(batch: &Batch<'_>) -> Result<(), FinishedError> {
+fn check_content(batch: &Batch<'_>) -> Result<(), ReplicatedBatchError> {
     let BatchHeader { base_offset, crc: stored, record_count, last_offset_delta, .. } = *batch.header();
     let computed = batch.computed_crc();
     if stored != computed {
-        return Err(FinishedError::Checksum { base_offset, stored, computed });
+        return Err(ReplicatedBatchError::Checksum { base_offset, stored, computed });
     }
     // A compacted batch keeps its offsets and has fewer records, perhaps none.
     let offsets = i64::from(last_offset_delta) + 1;
     if record_count < 0 || last_offset_delta < 0 || i64::from(record_count) > offsets {
-        return Err(FinishedError::RecordCount { base_offset, record_count, last_offset_delta });
+        return Err(ReplicatedBatchError::RecordCount { base_offset, record_count, last_offset_delta });
     }
     Ok(())
 }
 
-fn check_order(previous: Option<&BatchHeader>, header: &BatchHeader) -> Result<(), FinishedError> {
+fn check_order(previous: Option<&BatchHeader>, header: &BatchHeader) -> Result<(), ReplicatedBatchError> {
     let BatchHeader { base_offset, partition_leader_epoch: epoch, .. } = *header;
     let expected = previous.map_or(Offset(0), BatchHeader::next_offset);
     if base_offset < expected {
-        return Err(FinishedError::Order { base_offset, expected });
+        return Err(ReplicatedBatchError::Order { base_offset, expected });
     }
-    if header.next_offset() > FinishedBatches::OFFSET_MAX {
-        return Err(FinishedError::TooLarge { base_offset });
+    if header.next_offset() > ReplicatedBatches::OFFSET_MAX {
+        return Err(ReplicatedBatchError::TooLarge { base_offset });
     }
     let previous = previous.map_or(LeaderEpoch::NONE, |previous| previous.partition_leader_epoch);
     if epoch < previous {
-        return Err(FinishedError::Epoch { base_offset, epoch, previous });
+        return Err(ReplicatedBatchError::Epoch { base_offset, epoch, previous });
     }
     Ok(())
 }

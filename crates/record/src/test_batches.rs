@@ -74,7 +74,7 @@ pub(crate) fn three_records(codec: Compression) -> Vec<u8> {
 /// Checks `records` as a broker does: with [`produced_batch`], and with [`decompress`] if `rules` require it.
 pub(crate) fn validate_fully<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedBatch<'a>, InvalidBatch> {
     let mut batch = validate(records, rules)?;
-    if rules.must_open(batch.header()) {
+    if rules.must_decompress(batch.header()) {
         decompress_and_check(&mut batch, rules, &mut { 1 << 30 })?;
     }
     Ok(batch)

@@ -48,7 +48,7 @@ pub fn truncation(leaders: EpochEnd, own: Option<EpochEnd>, own_end: Offset) -> 
 
 /// The change that brings a follower's log into the range of its leader's log, after the response OFFSET_OUT_OF_RANGE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Realignment {
+pub enum OutOfRangeAction {
     /// Remove the records from this offset on: the leader was elected without them (`unclean.leader.election.enable`).
     TruncateTo(Offset),
     /// Remove all records and continue at this offset: the leader has deleted everything that the follower could continue with.
@@ -57,16 +57,16 @@ pub enum Realignment {
     Nothing,
 }
 
-impl Realignment {
+impl OutOfRangeAction {
     /// Returns the change for a follower whose log ends at `own_end`. The leader's log begins at `leaders_start` and ends at
     /// `leaders_end`.
-    pub fn new(own_end: Offset, leaders_start: Offset, leaders_end: Offset) -> Realignment {
+    pub fn new(own_end: Offset, leaders_start: Offset, leaders_end: Offset) -> OutOfRangeAction {
         if leaders_end < own_end {
-            Realignment::TruncateTo(leaders_end)
+            OutOfRangeAction::TruncateTo(leaders_end)
         } else if leaders_start > own_end {
-            Realignment::RestartAt(leaders_start)
+            OutOfRangeAction::RestartAt(leaders_start)
         } else {
-            Realignment::Nothing
+            OutOfRangeAction::Nothing
         }
     }
 }
@@ -119,12 +119,12 @@ mod tests {
     #[test]
     fn a_follower_outside_of_the_leaders_log_moves_into_it() {
         let cases = [
-            ("elected without the follower's last records", 30, (0, 20), Realignment::TruncateTo(Offset(20))),
-            ("everything that could follow is deleted", 30, (40, 50), Realignment::RestartAt(Offset(40))),
-            ("the leader's log has grown meanwhile", 30, (0, 50), Realignment::Nothing),
+            ("elected without the follower's last records", 30, (0, 20), OutOfRangeAction::TruncateTo(Offset(20))),
+            ("everything that could follow is deleted", 30, (40, 50), OutOfRangeAction::RestartAt(Offset(40))),
+            ("the leader's log has grown meanwhile", 30, (0, 50), OutOfRangeAction::Nothing),
         ];
         for (case, own_end, (start, end), expected) in cases {
-            assert_eq!(Realignment::new(Offset(own_end), Offset(start), Offset(end)), expected, "{case}");
+            assert_eq!(OutOfRangeAction::new(Offset(own_end), Offset(start), Offset(end)), expected, "{case}");
         }
     }
 }

@@ -15,7 +15,7 @@ pub struct IsrAlteration {
 
 /// The result of a request to change the in-sync set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AlterationOutcome {
+pub enum IsrAlterationOutcome {
     /// The controller has changed the set, or had that set already.
     Accepted {
         /// The replicas that are in sync now.

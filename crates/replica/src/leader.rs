@@ -7,7 +7,7 @@ use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
 use crate::follower::{FetchError, Follower, FollowerFetch, FollowerProgress};
-use crate::isr_alteration::{AlterationOutcome, IsrAlteration};
+use crate::isr_alteration::{IsrAlteration, IsrAlterationOutcome};
 
 /// The state of a partition in the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -224,11 +224,11 @@ impl Leader {
     }
 
     /// Applies the result of a request to change the in-sync set. The result of an older request changes nothing.
-    pub fn altered(&mut self, alteration: &IsrAlteration, outcome: AlterationOutcome) {
+    pub fn altered(&mut self, alteration: &IsrAlteration, outcome: IsrAlterationOutcome) {
         let Some(request) = self.request.as_mut().filter(|request| request.alteration == *alteration) else { return };
         match outcome {
             // The metadata may have overtaken the response, and an older set must not replace a newer one.
-            AlterationOutcome::Accepted { isr, partition_epoch } if partition_epoch >= self.term.partition_epoch => {
+            IsrAlterationOutcome::Accepted { isr, partition_epoch } if partition_epoch >= self.term.partition_epoch => {
                 self.request = None;
                 self.replace_in_sync(&isr);
                 // The controller may have ended the reassignment with this change, and counts all replicas then.
@@ -237,7 +237,7 @@ impl Leader {
                 }
                 self.term = PartitionState { partition_epoch, isr, ..self.term.clone() };
             }
-            AlterationOutcome::NotApplied => {
+            IsrAlterationOutcome::NotApplied => {
                 if !alteration.contains(self.own) {
                     self.resignation = Resignation::Refused;
                 }
@@ -250,8 +250,8 @@ impl Leader {
                 self.request = None;
             }
             // An earlier copy of the request may have been applied. Its replicas count until the metadata tell the result.
-            AlterationOutcome::Accepted { .. } | AlterationOutcome::Unknown => {}
-            AlterationOutcome::Retry => request.is_sent = false,
+            IsrAlterationOutcome::Accepted { .. } | IsrAlterationOutcome::Unknown => {}
+            IsrAlterationOutcome::Retry => request.is_sent = false,
         }
     }
 

@@ -11,8 +11,8 @@
 //! * A [`Leader`] exists for one leader epoch. It knows how far each follower has copied the log, computes the high watermark, and
 //!   proposes changes of the in-sync set (ISR). Only the controller changes that set.
 //! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`] and
-//!   [`Realignment`].
-//! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and [`FreshCopy`].
+//!   [`OutOfRangeAction`].
+//! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and [`CopyFromStart`].
 //!
 //! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the controller they
 //! guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas lose records.
@@ -32,13 +32,10 @@ mod follower;
 mod isr_alteration;
 mod leader;
 
-pub use self::FollowerProgress as Progress;
-pub use self::IsrAlteration as Alteration;
-pub use self::PartitionState as Term;
-pub use compaction_gaps::{FreshCopy, has_gap};
-pub use divergence::{EpochEnd, Realignment, divergence, truncation};
+pub use compaction_gaps::{CopyFromStart, has_gap};
+pub use divergence::{EpochEnd, OutOfRangeAction, divergence, truncation};
 pub use follower::{FetchError, FollowerFetch, FollowerProgress};
-pub use isr_alteration::{AlterationOutcome, IsrAlteration};
+pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};
 pub use leader::{Leader, PartitionState};
 
 #[cfg(test)]

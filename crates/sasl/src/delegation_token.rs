@@ -1,4 +1,4 @@
-//! [`TokenSecret`]: the passwords of delegation tokens (KIP-48).
+//! [`DelegationTokenSecret`]: the passwords of delegation tokens (KIP-48).
 
 use std::fmt;
 
@@ -13,12 +13,12 @@ use crate::scram::credential::{ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramAccount
 
 /// The secret key from which the passwords of all delegation tokens of a cluster follow. It gives the same passwords as Kafka.
 #[derive(Clone)]
-pub struct TokenSecret(hmac::Key);
+pub struct DelegationTokenSecret(hmac::Key);
 
-impl TokenSecret {
+impl DelegationTokenSecret {
     /// Reads the secret key, a text.
-    pub fn new(secret: &str) -> TokenSecret {
-        TokenSecret(hmac::Key::new(hmac::HMAC_SHA512, secret.as_bytes()))
+    pub fn new(secret: &str) -> DelegationTokenSecret {
+        DelegationTokenSecret(hmac::Key::new(hmac::HMAC_SHA512, secret.as_bytes()))
     }
 
     /// Returns the secret of the token with this id.
@@ -38,16 +38,16 @@ impl TokenSecret {
 
 /// A digest of a token's secret, by which a server finds the token. The time of a search reveals nothing about the secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct TokenDigest([u8; 32]);
+pub struct DelegationTokenDigest([u8; 32]);
 
-impl TokenDigest {
+impl DelegationTokenDigest {
     /// Returns the digest of the secret `hmac`.
-    pub fn of(hmac: &[u8]) -> TokenDigest {
-        TokenDigest(digest(&SHA256, hmac).as_ref().try_into().expect("SHA-256 has 32 bytes"))
+    pub fn of(hmac: &[u8]) -> DelegationTokenDigest {
+        DelegationTokenDigest(digest(&SHA256, hmac).as_ref().try_into().expect("SHA-256 has 32 bytes"))
     }
 }
 
-impl fmt::Debug for TokenSecret {
+impl fmt::Debug for DelegationTokenSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[hidden]")
     }
@@ -60,7 +60,7 @@ mod tests {
     /// The expected text comes from `DelegationTokenManager.createHmac` of Kafka, by way of Python's `hmac`.
     #[test]
     fn tokens_have_the_same_secrets_as_in_kafka() {
-        let hmac = TokenSecret::new("secret").hmac("token");
+        let hmac = DelegationTokenSecret::new("secret").hmac("token");
         assert_eq!(hmac.len(), 64);
         assert_eq!(
             STANDARD.encode(hmac),

@@ -1,8 +1,8 @@
-//! [`TokenError`]: the reasons why a server refuses a JWT.
+//! [`JwtError`]: the reasons why a server refuses a JWT.
 
 /// The reason why a token is refused. Only the log of the server has it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TokenError {
+pub enum JwtError {
     /// The server has no keys of the issuer.
     #[error("the keys of the issuer are not known")]
     NoKeys,

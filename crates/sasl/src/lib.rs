@@ -4,14 +4,14 @@
 //!  Client::new(login)                         Server::new(mechanism, nonce)
 //!    | first()  --------- message ---------->  accept(message, verifier)
 //!    | respond(challenge)  <-- Continue(challenge)   |
-//!    '--------------- message ------------->   Done { message, name, .. }, or a Failure
+//!    '--------------- message ------------->   Done { message, name, .. }, or a CredentialError
 //! ```
 //!
 //! | mechanism | the client proves | the server keeps |
 //! |---|---|---|
 //! | PLAIN (RFC 4616) | the password, by sending it | [`PlainUsers`]: digests of the passwords |
 //! | SCRAM-SHA-256, SCRAM-SHA-512 (RFC 5802, RFC 7677) | the password, without sending it | [`ScramCredential`]: keys that don't reveal it |
-//! | OAUTHBEARER (RFC 7628) | a token that somebody else has signed | [`TokenRules`] and the [`Jwks`] of the identity provider |
+//! | OAUTHBEARER (RFC 7628) | a token that somebody else has signed | [`JwtValidator`] and the [`Jwks`] of the identity provider |
 //!
 //! The folders `scram` and `oauthbearer` and the file `plain.rs` have one mechanism each.
 //!
@@ -41,20 +41,19 @@ mod server_error;
 
 pub use client::{Client, ClientStep, Login};
 pub use client_error::ClientError;
-pub use delegation_token::{TokenDigest, TokenSecret};
-pub use hash_counter as work;
-pub use jwt_error::TokenError;
+pub use delegation_token::{DelegationTokenDigest, DelegationTokenSecret};
+pub use jwt_error::JwtError;
 pub use mechanism::{Mechanism, ScramHash};
 pub use oauthbearer::jwks::{Jwks, JwksError};
-pub use oauthbearer::jwt::TokenRules;
+pub use oauthbearer::jwt::JwtValidator;
 pub use password::Password;
 pub use plain::PlainUsers;
 pub use saslprep::{SaslprepError, check_text};
-pub use scram::bootstrap_user::{BootstrapUserError, PasswordSource, ScramAddition};
+pub use scram::bootstrap_user::{BootstrapUserError, PasswordSource, ScramBootstrapUser};
 pub use scram::credential::{
     ITERATIONS, ITERATIONS_DEFAULT, SALT_RANDOM_LEN, SaltedPassword, ScramAccount, ScramCredential, ScramKeys,
-    ScramLook,
+    ScramPublicParameters,
 };
-pub use scram::server::{AccountOf, Accounts};
-pub use server::{NONCE_LEN, Proved, Server, ServerStep, Verifier};
-pub use server_error::Failure;
+pub use scram::server::{ScramAccountLookup, ScramAccountSources};
+pub use server::{AuthenticatedUser, CredentialSources, NONCE_LEN, Server, ServerStep};
+pub use server_error::CredentialError;

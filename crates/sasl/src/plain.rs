@@ -12,7 +12,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 
 use crate::hash_counter;
 use crate::password::Password;
-use crate::server_error::Failure;
+use crate::server_error::CredentialError;
 
 /// The users who can log in with PLAIN. The passwords themselves are not kept.
 #[derive(Clone, Default)]
@@ -41,27 +41,27 @@ impl PlainUsers {
 
     /// Checks the client's only message, and returns the name of the user. A user who doesn't exist costs as much time as a wrong
     /// password.
-    pub(crate) fn check(&self, message: &[u8]) -> Result<String, Failure> {
+    pub(crate) fn check(&self, message: &[u8]) -> Result<String, CredentialError> {
         let text = String::from_utf8_lossy(message);
         let parts: Vec<&str> = text.splitn(4, '\0').collect();
-        let [acts_as, name, password] = parts[..] else { return Err(Failure::PlainParts(parts.len())) };
+        let [acts_as, name, password] = parts[..] else { return Err(CredentialError::PlainParts(parts.len())) };
         if name.is_empty() {
-            return Err(Failure::Missing("username"));
+            return Err(CredentialError::Missing("username"));
         }
         if password.is_empty() {
-            return Err(Failure::Missing("password"));
+            return Err(CredentialError::Missing("password"));
         }
         let user = || name.to_owned();
         let known = self.0.get(name);
         // Hashed and compared for an unknown user too, so that the time does not tell who exists.
         let is_equal = verify_slices_are_equal(&hash(password), known.unwrap_or(&[0; 32])).is_ok();
         if known.is_none() || !is_equal {
-            return Err(Failure::Credentials { user: user() });
+            return Err(CredentialError::Credentials { user: user() });
         }
         // After the password, so that only its owner gets this error.
         match acts_as.is_empty() || acts_as == name {
             true => Ok(user()),
-            false => Err(Failure::OtherIdentity { user: user() }),
+            false => Err(CredentialError::OtherIdentity { user: user() }),
         }
     }
 }
@@ -89,20 +89,20 @@ mod tests {
     #[test]
     fn only_the_right_password_of_the_right_user_is_accepted() {
         let users = PlainUsers::new([("alice", "secret"), ("bob", "b")]);
-        let failed = |user: &str| Err(Failure::Credentials { user: user.to_owned() });
+        let failed = |user: &str| Err(CredentialError::Credentials { user: user.to_owned() });
         for (message, result) in [
             ("\0alice\0secret", Ok("alice".to_owned())),
             ("alice\0alice\0secret", Ok("alice".to_owned())),
-            ("bob\0alice\0secret", Err(Failure::OtherIdentity { user: "alice".to_owned() })),
+            ("bob\0alice\0secret", Err(CredentialError::OtherIdentity { user: "alice".to_owned() })),
             ("bob\0alice\0wrong", failed("alice")),
             ("\0alice\0b", failed("alice")),
             ("\0Alice\0secret", failed("Alice")),
             ("\0mallory\0secret", failed("mallory")),
-            ("\0\0secret", Err(Failure::Missing("username"))),
-            ("\0alice\0", Err(Failure::Missing("password"))),
-            ("", Err(Failure::PlainParts(1))),
-            ("alice\0secret", Err(Failure::PlainParts(2))),
-            ("\0alice\0secret\0", Err(Failure::PlainParts(4))),
+            ("\0\0secret", Err(CredentialError::Missing("username"))),
+            ("\0alice\0", Err(CredentialError::Missing("password"))),
+            ("", Err(CredentialError::PlainParts(1))),
+            ("alice\0secret", Err(CredentialError::PlainParts(2))),
+            ("\0alice\0secret\0", Err(CredentialError::PlainParts(4))),
         ] {
             assert_eq!(users.check(message.as_bytes()), result, "{message:?}");
         }

@@ -3,27 +3,27 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
-use crate::jwt_error::TokenError;
+use crate::jwt_error::JwtError;
 use crate::mechanism::Mechanism;
 use crate::oauthbearer::jwks::Jwks;
-use crate::oauthbearer::jwt::TokenRules;
+use crate::oauthbearer::jwt::JwtValidator;
 use crate::oauthbearer::message::BearerMessage;
 use crate::plain::PlainUsers;
-use crate::scram::server::{Accounts, AwaitingClientProof};
-use crate::server_error::{Failure, INVALID_TOKEN};
+use crate::scram::server::{AwaitingClientProof, ScramAccountSources};
+use crate::server_error::{CredentialError, INVALID_TOKEN};
 
 /// The number of random bytes that a server needs for an authentication.
 pub const NONCE_LEN: usize = 18;
 
 /// The facts with which a server verifies clients.
 #[derive(Clone, Copy)]
-pub struct Verifier<'v> {
+pub struct CredentialSources<'v> {
     /// The users of PLAIN.
     pub plain: &'v PlainUsers,
     /// The accounts of SCRAM.
-    pub accounts: Accounts<'v>,
+    pub accounts: ScramAccountSources<'v>,
     /// The rules for tokens; `None` if none is accepted.
-    pub tokens: Option<&'v TokenRules>,
+    pub tokens: Option<&'v JwtValidator>,
     /// The keys that sign tokens; `None` while they aren't known, so that no token is accepted.
     pub keys: Option<&'v Jwks>,
     /// The present time in milliseconds since 1970.
@@ -45,7 +45,7 @@ enum ServerState {
     First(String),
     Scram(Box<AwaitingClientProof>),
     /// The client got the refusal of its token, and has to acknowledge it.
-    RefusedToken(TokenError),
+    RefusedToken(JwtError),
     Ended,
 }
 
@@ -56,14 +56,14 @@ pub enum ServerStep {
     Continue(Vec<u8>),
     /// The client is refused for this reason. It gets this message, and has to acknowledge it before the authentication fails. Many clients
     /// close the connection instead.
-    Refuse(Vec<u8>, TokenError),
+    Refuse(Vec<u8>, JwtError),
     /// The client is known.
-    Done(Proved),
+    Done(AuthenticatedUser),
 }
 
 /// The result of a successful authentication.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Proved {
+pub struct AuthenticatedUser {
     /// The name of the user, or the id of a delegation token.
     pub user: String,
     /// `true` if the client has logged in with a delegation token.
@@ -101,20 +101,29 @@ impl Server {
     ///
     /// # Errors
     /// The authentication failed. Further messages fail, too.
-    pub fn accept(&mut self, message: &[u8], verifier: &Verifier<'_>) -> Result<ServerStep, Failure> {
+    pub fn accept(
+        &mut self,
+        message: &[u8],
+        verifier: &CredentialSources<'_>,
+    ) -> Result<ServerStep, CredentialError> {
         self.step(message, verifier).inspect_err(|failure| {
-            if let Failure::Credentials { user } | Failure::OtherIdentity { user } = failure {
+            if let CredentialError::Credentials { user } | CredentialError::OtherIdentity { user } = failure {
                 self.claimed = Some(user.clone());
             }
         })
     }
 
-    fn step(&mut self, message: &[u8], verifier: &Verifier<'_>) -> Result<ServerStep, Failure> {
+    fn step(&mut self, message: &[u8], verifier: &CredentialSources<'_>) -> Result<ServerStep, CredentialError> {
         // The state is `Ended` unless a step sets another, so no error leaves a second attempt.
         match (std::mem::replace(&mut self.state, ServerState::Ended), self.mechanism) {
             (ServerState::First(_), Mechanism::Plain) => {
                 let user = verifier.plain.check(message)?;
-                Ok(ServerStep::Done(Proved { user, is_delegated: false, message: Vec::new(), expires_ms: None }))
+                Ok(ServerStep::Done(AuthenticatedUser {
+                    user,
+                    is_delegated: false,
+                    message: Vec::new(),
+                    expires_ms: None,
+                }))
             }
             (ServerState::First(nonce), Mechanism::Scram(hash)) => {
                 let (challenged, challenge) = AwaitingClientProof::new(hash, message, &nonce, verifier.accounts)?;
@@ -126,27 +135,33 @@ impl Server {
             (ServerState::Scram(challenged), _) => {
                 let is_delegated = challenged.is_delegated;
                 let (user, message) = challenged.finish(message)?;
-                Ok(ServerStep::Done(Proved { user, is_delegated, message, expires_ms: None }))
+                Ok(ServerStep::Done(AuthenticatedUser { user, is_delegated, message, expires_ms: None }))
             }
-            (ServerState::RefusedToken(error), _) => Err(Failure::Token(error)),
-            (ServerState::Ended, _) => Err(Failure::Ended),
+            (ServerState::RefusedToken(error), _) => Err(CredentialError::Token(error)),
+            (ServerState::Ended, _) => Err(CredentialError::Ended),
         }
     }
 
-    fn check_token(&mut self, message: &[u8], verifier: &Verifier<'_>) -> Result<ServerStep, Failure> {
+    fn check_token(
+        &mut self,
+        message: &[u8],
+        verifier: &CredentialSources<'_>,
+    ) -> Result<ServerStep, CredentialError> {
         let BearerMessage { acts_as, token } = BearerMessage::parse(message)?;
         let checked = match verifier.tokens {
             Some(rules) => rules.check(verifier.keys, token, verifier.now_ms),
-            None => Err(TokenError::NoKeys),
+            None => Err(JwtError::NoKeys),
         };
         match checked {
-            Ok(accepted) if acts_as.is_none_or(|other| other == accepted.user) => Ok(ServerStep::Done(Proved {
-                user: accepted.user,
-                is_delegated: false,
-                message: Vec::new(),
-                expires_ms: Some(accepted.expires_ms),
-            })),
-            Ok(accepted) => Err(Failure::OtherIdentity { user: accepted.user }),
+            Ok(accepted) if acts_as.is_none_or(|other| other == accepted.user) => {
+                Ok(ServerStep::Done(AuthenticatedUser {
+                    user: accepted.user,
+                    is_delegated: false,
+                    message: Vec::new(),
+                    expires_ms: Some(accepted.expires_ms),
+                }))
+            }
+            Ok(accepted) => Err(CredentialError::OtherIdentity { user: accepted.user }),
             Err(error) => {
                 self.claimed = verifier.tokens.and_then(|rules| rules.claimed_user(token));
                 // The failure comes only after the client has acknowledged the refusal (RFC 7628, section 3.2.3).

@@ -1,12 +1,12 @@
-//! [`Failure`]: the reason why a server refuses a client.
+//! [`CredentialError`]: the reason why a server refuses a client.
 
-use crate::jwt_error::TokenError;
+use crate::jwt_error::JwtError;
 use crate::mechanism::Mechanism;
 
 /// The reason why the server's side of an authentication failed. The text is for the log of the server; the client gets
-/// [`Failure::text_for_client`], which says less.
+/// [`CredentialError::text_for_client`], which says less.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Failure {
+pub enum CredentialError {
     /// The client's message doesn't have the format of the mechanism.
     #[error("a malformed message: {0}")]
     Malformed(&'static str),
@@ -36,31 +36,35 @@ pub enum Failure {
     DelegationToken,
     /// The client has acknowledged the refusal of its token ([`ServerStep::Refuse`](crate::ServerStep::Refuse)).
     #[error("a refused token: {0}")]
-    Token(TokenError),
+    Token(JwtError),
     /// The client went on although the authentication had ended.
     #[error("a message after the end of the authentication")]
     Ended,
 }
 
-impl Failure {
+impl CredentialError {
     /// Returns the text for the client, which is Kafka's where Kafka has one. `during` is `authentication` or `re-authentication`. The text doesn't tell
     /// whether a user exists.
     pub fn text_for_client(&self, mechanism: Mechanism, during: &str) -> String {
         match self {
-            Failure::PlainParts(parts) => format!("Invalid SASL/PLAIN response: expected 3 tokens, got {parts}"),
-            Failure::Missing(what) => format!("Authentication failed: {what} not specified"),
-            Failure::Credentials { .. } if mechanism == Mechanism::Plain => {
+            CredentialError::PlainParts(parts) => {
+                format!("Invalid SASL/PLAIN response: expected 3 tokens, got {parts}")
+            }
+            CredentialError::Missing(what) => format!("Authentication failed: {what} not specified"),
+            CredentialError::Credentials { .. } if mechanism == Mechanism::Plain => {
                 "Authentication failed: Invalid username or password".to_owned()
             }
-            Failure::OtherIdentity { .. } => {
+            CredentialError::OtherIdentity { .. } => {
                 "Authentication failed: Client requested an authorization id that is different from username".to_owned()
             }
-            Failure::Token(_) => INVALID_TOKEN.to_owned(),
-            Failure::ChannelBinding => {
+            CredentialError::Token(_) => INVALID_TOKEN.to_owned(),
+            CredentialError::ChannelBinding => {
                 format!("Channel binding is not supported: use {mechanism} without it")
             }
-            Failure::DelegationToken => "Delegation tokens are not enabled".to_owned(),
-            Failure::Malformed(_) | Failure::Credentials { .. } | Failure::Ended => {
+            CredentialError::DelegationToken => "Delegation tokens are not enabled".to_owned(),
+            CredentialError::Malformed(_)
+            | CredentialError::Credentials { .. }
+            | CredentialError::Ended => {
                 format!(
                     "Authentication failed during {during} due to invalid credentials with SASL mechanism {mechanism}"
                 )

@@ -24,7 +24,7 @@ pub use listener::{EncryptedListener, Encryption, EncryptionSources};
 pub use member_check::{candidates, is_presented};
 pub use private_authority::{DIR, certificate_names};
 pub use renewal::RenewalThread;
-pub use settings::{CertificateFiles, ServeTls, configured, has_keystore};
+pub use settings::{CertificateFiles, ServeCertificateOptions, configured, has_keystore};
 pub use signing_requests::{SignedCertificate, SigningError, ask_for_certificate, connect_options};
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use host::{Clock, Disk};
 use ottla_storage as storage;
 use record::{BatchBuilder, Compression, LeaderEpoch, ProduceRules, ProducerEpoch, ProducerId, Timestamp, Uuid};
-use storage::{LastStop, Log, LogConfig, LogDir, NewLog};
+use storage::{LastShutdown, Log, LogConfig, LogDir, NewLog};
 
 type Outcome<T> = Result<T, Box<dyn std::error::Error>>;
 
@@ -38,7 +38,7 @@ fn run(arguments: &[String]) -> Outcome<()> {
         None => ["create", "open", "power", "open", "clean"].iter().try_for_each(|step| bench.in_a_process(step)),
         Some("create") => bench.create(),
         Some("open") => bench.open(None, false),
-        Some("power") => bench.open(Some(LastStop::PowerFailure), true),
+        Some("power") => bench.open(Some(LastShutdown::PowerFailure), true),
         Some("clean") => bench.open(None, false),
         Some(other) => Err(format!("no step is called {other}").into()),
     }
@@ -59,7 +59,7 @@ impl Bench {
         Ok(())
     }
 
-    fn dir(&self) -> Outcome<(Arc<LogDir>, LastStop)> {
+    fn dir(&self) -> Outcome<(Arc<LogDir>, LastShutdown)> {
         let disk = Disk::real();
         disk.create_dir_all(&self.path)?;
         let dir = LogDir::new(disk, self.path.clone());
@@ -86,7 +86,7 @@ impl Bench {
         std::process::abort()
     }
 
-    fn open(&self, stop: Option<LastStop>, close: bool) -> Outcome<()> {
+    fn open(&self, stop: Option<LastShutdown>, close: bool) -> Outcome<()> {
         let (dir, found) = self.dir()?;
         let stop = stop.unwrap_or(found);
         let wanted: Vec<_> = dir.logs()?.into_iter().map(|name| (name, LogConfig::default().into())).collect();

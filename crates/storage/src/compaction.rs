@@ -56,10 +56,10 @@ use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
 use segment_writer::CleanedSegmentWriter;
 use transactions::TransactionTracker;
 
-pub use dirty_part::{CompactionRules, DirtyPart};
+pub use dirty_part::{CompactionSettings, DirtyPart};
 pub use error::CompactionError;
 pub use segment_reader::IoThrottle;
-pub use uncleanable_segment::Obstacle;
+pub use uncleanable_segment::UncleanableSegment;
 
 /// The memory of one thread that compacts logs.
 #[derive(Clone, Copy, Debug)]
@@ -84,11 +84,11 @@ pub struct Compaction {
 
 /// The circumstances of one compaction.
 #[derive(Clone, Copy)]
-pub struct CompactionRun<'a> {
+pub struct CompactionOptions<'a> {
     /// The part of the log that is to be read for its keys.
     pub part: DirtyPart,
     /// The settings of the topic.
-    pub rules: CompactionRules,
+    pub rules: CompactionSettings,
     /// The memory that the compaction may use.
     pub memory: CompactionMemory,
     /// The present time, from which the delete horizons of tombstones count.
@@ -124,7 +124,7 @@ impl Compaction {
     /// # Errors
     /// The log is complete after any error, and the next compaction begins where this one did. After an error of a write the log
     /// directory has failed.
-    pub fn run(&self, run: &CompactionRun<'_>) -> Result<CompactionOutcome, CompactionError> {
+    pub fn run(&self, run: &CompactionOptions<'_>) -> Result<CompactionOutcome, CompactionError> {
         match self.run_with(run, Self::listed_aborted) {
             // An index has lost an abort, so aborted records would count as committed. The batches have the truth.
             Err(CompactionError::UnlistedAbort { .. }) => self.run_with(run, Self::find_aborted),
@@ -135,7 +135,7 @@ impl Compaction {
     /// Compacts the log. `aborted` returns all aborted transactions with records below an offset.
     fn run_with(
         &self,
-        run: &CompactionRun<'_>,
+        run: &CompactionOptions<'_>,
         aborted: fn(&Self, Offset) -> Result<Vec<AbortedTransaction>, CompactionError>,
     ) -> Result<CompactionOutcome, CompactionError> {
         let truncations = self.begin(run.part.end)?;
@@ -248,7 +248,11 @@ impl Compaction {
     }
 
     /// Reads the dirty part of the log for the last offset of each key, as far as the memory holds them.
-    fn map_keys(&self, aborted: &[AbortedTransaction], run: &CompactionRun<'_>) -> Result<MappedKeys, CompactionError> {
+    fn map_keys(
+        &self,
+        aborted: &[AbortedTransaction],
+        run: &CompactionOptions<'_>,
+    ) -> Result<MappedKeys, CompactionError> {
         let ends_behind_start = |transaction: &&AbortedTransaction| transaction.last_offset >= run.part.start;
         let mut transactions = TransactionTracker::new(aborted.iter().filter(ends_behind_start).copied().collect());
         let mapped = self.read_keys(&mut transactions, run)?;
@@ -291,7 +295,7 @@ impl Compaction {
     fn read_keys(
         &self,
         transactions: &mut TransactionTracker,
-        run: &CompactionRun<'_>,
+        run: &CompactionOptions<'_>,
     ) -> Result<MappedKeys, CompactionError> {
         let DirtyPart { start, end, .. } = run.part;
         let limits = KeyMapLimits { bytes: run.memory.map_bytes, load_factor: run.memory.load_factor };
@@ -340,7 +344,7 @@ impl Compaction {
         &self,
         group: &[Arc<Segment>],
         filter: &mut RecordFilter<'_>,
-        run: &CompactionRun<'_>,
+        run: &CompactionOptions<'_>,
         truncations: u64,
     ) -> Result<Option<u64>, CompactionError> {
         let compacted = self.write(group, filter, run).and_then(|compacted| {
@@ -355,7 +359,7 @@ impl Compaction {
         &self,
         group: &[Arc<Segment>],
         filter: &mut RecordFilter<'_>,
-        run: &CompactionRun<'_>,
+        run: &CompactionOptions<'_>,
     ) -> Result<Option<ClosedSegment>, CompactionError> {
         let (buffer_bytes, interval) = (run.memory.buffer_bytes, self.config.index_interval_bytes);
         let mut output =

@@ -7,7 +7,7 @@
 //!   +-- shared by all its logs             +-- roll, close --> snapshots     LogReader (no lock) ---> host::FileSlice
 //! ```
 //!
-//! A [`Log`] appends batches of producers ([`Log::append`]) or those of a leader ([`Log::append_finished`]), makes them durable ([`Log::begin_flush`]), raises the log start offset
+//! A [`Log`] appends batches of producers ([`Log::append`]) or those of a leader ([`Log::append_as_follower`]), makes them durable ([`Log::begin_flush`]), raises the log start offset
 //! ([`Log::advance_start`], [`Log::expire_to`]) and truncates the end ([`Log::truncate_to`]). A [`LogReader`] reads by offset and
 //! by timestamp, and computes what has expired ([`LogReader::retained_from`]). The caller decides when: this crate has no clock
 //! and no threads, except that [`LogDir::open_logs`] opens logs on several threads.
@@ -71,36 +71,31 @@ mod planted_bugs;
 #[cfg(test)]
 mod tests;
 
-pub use self::AppendOutcomes as Outcomes;
-pub use self::IoThrottle as Pace;
-pub use self::LastDirUse as LastUse;
-pub use self::LeftoverDir as Leftover;
-pub use self::PreviousSegments as Previous;
 pub use compaction::{
-    Compaction, CompactionError, CompactionMemory, CompactionOutcome, CompactionRules, CompactionRun, DirtyPart,
-    IoThrottle, Obstacle,
+    Compaction, CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, CompactionSettings, DirtyPart,
+    IoThrottle, UncleanableSegment,
 };
 pub use config::LogConfig;
 pub use files::open_files::ReadMode;
 pub use log::bulk_operations::{NewLog, OpenProgress};
 pub use log::{
-    AppendError, AppendFinishedError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, Flush, Log,
+    AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, Flush, Log,
     PreviousSegments,
 };
 pub use log_dir::{
-    DirContents, LastDirUse, LastStop, LeftoverDir, LeftoverKind, LogDir, LogDirFailed, ReplicasNote, SyncedTopics,
-    find_old_format, last_use,
+    DirContents, LastDirUse, LastShutdown, LeftoverDir, LeftoverKind, LogDir, LogDirFailed, ReplicaDurabilityNote,
+    SyncedTopics, find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, MoveResult};
 pub use log_position::{LogPosition, PositionCell};
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
-pub use reader::page_cache_residency::Residency;
+pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
-pub use scrub::{LostRecords, ReadReplica, RepairError, RepairRun, ReplicaRecords, Scrub, SealedSegment};
+pub use scrub::{LostRecords, ReadReplica, RepairError, RepairOptions, ReplicaRecords, Scrub, SealedSegment};
 pub use segment::Damage;
-pub use transactions::{AbortedTransaction, Enrolment, StaleEnd, TransactionEnd};
+pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, VerificationGuard};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

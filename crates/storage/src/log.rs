@@ -24,7 +24,7 @@ mod unflushed;
 mod writer;
 
 pub use append::{AppendError, AppendOutcome, AppendOutcomes};
-pub use append_as_follower::AppendFinishedError;
+pub use append_as_follower::AppendAsFollowerError;
 pub use flush::{CloseError, Flush};
 pub use previous_segments::PreviousSegments;
 pub use transactions::EndTransactionError;

@@ -35,12 +35,12 @@ use free_space::FreeSpaceReserve;
 use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
 
-pub use last_shutdown::{LastDirUse, LastStop, last_use};
+pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
 pub use leftover_dirs::{DirContents, LeftoverDir};
 pub use leftover_names::LeftoverKind;
 pub(crate) use leftover_names::leftover as leftover_name;
 pub use old_message_format::find_old_format;
-pub use replica_durability::{ReplicasNote, SyncedTopics};
+pub use replica_durability::{ReplicaDurabilityNote, SyncedTopics};
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
@@ -261,17 +261,17 @@ impl LogDir {
     /// written. Removes the mark of a clean stop, durably, so that the next start notices a crash. Also stores the file by which
     /// the next start distinguishes the death of this process from a power failure.
     ///
-    /// After [`LastStop::PowerFailure`] and [`LastStop::Unknown`] a crash of this process counts as the same kind of stop, until
+    /// After [`LastShutdown::PowerFailure`] and [`LastShutdown::Unknown`] a crash of this process counts as the same kind of stop, until
     /// [`LogDir::recovery_is_complete`] is called.
     ///
     /// If another program, such as Apache Kafka, has used the directory last, its checkpoints count, and older copies of them that Ottla
     /// has left are removed.
-    pub fn begin_session(&self) -> io::Result<LastStop> {
+    pub fn begin_session(&self) -> io::Result<LastShutdown> {
         let last = self.last_use()?;
         // Before `last_shutdown::begin`, whose sync of the directory makes the removal durable.
         self.watch(self.closed.read_and_remove(&self.disk, &self.path))?;
         // Only a clean stop of Ottla leaves the logs as the descriptions say.
-        if last.stop != LastStop::Clean || last.is_foreign {
+        if last.stop != LastShutdown::Clean || last.is_foreign {
             self.closed.clear();
         }
         // The copies would win over the checkpoints, which the other program has changed since.
@@ -299,18 +299,18 @@ impl LogDir {
 
     /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be read vouches
     /// for nothing.
-    pub fn replicas_note(&self) -> Option<ReplicasNote> {
+    pub fn replicas_note(&self) -> Option<ReplicaDurabilityNote> {
         match self.failed() {
-            true => Some(ReplicasNote::VOID),
-            false => ReplicasNote::read(&self.disk, &self.path).unwrap_or(Some(ReplicasNote::VOID)),
+            true => Some(ReplicaDurabilityNote::VOID),
+            false => ReplicaDurabilityNote::read(&self.disk, &self.path).unwrap_or(Some(ReplicaDurabilityNote::VOID)),
         }
     }
 
     /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail the directory,
     /// after which no note counts.
-    pub fn store_replicas_note(&self, note: &ReplicasNote) {
+    pub fn store_replicas_note(&self, note: &ReplicaDurabilityNote) {
         if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
-            let _ = self.watch_sync(ReplicasNote::clear(&self.disk, &self.path));
+            let _ = self.watch_sync(ReplicaDurabilityNote::clear(&self.disk, &self.path));
         }
     }
 

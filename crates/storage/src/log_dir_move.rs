@@ -21,7 +21,7 @@ use crate::config::LogConfig;
 use crate::files;
 use crate::log::Log;
 use crate::log_dir::move_marker::{COPIED, MOVED};
-use crate::log_dir::{LastStop, LeftoverKind, LogDir, leftover_name};
+use crate::log_dir::{LastShutdown, LeftoverKind, LogDir, leftover_name};
 use crate::reader::LogReader;
 use crate::recovery::OpenError;
 use crate::segment::Segment;
@@ -149,10 +149,10 @@ impl FutureLog {
     pub fn replace_log(mut self, mut log: Log, config: &Arc<LogConfig>) -> MoveResult {
         let settled = log.settle().map_err(io::Error::other);
         // If the log could not be made durable and stays where it is, it must not count as durable.
-        let stop = if settled.is_ok() { LastStop::Clean } else { LastStop::ProcessCrash };
+        let stop = if settled.is_ok() { LastShutdown::Clean } else { LastShutdown::ProcessCrash };
         // The copy gets the name of the log only when all of it is durable, and the original keeps its name until then.
         let placed = settled.and_then(|()| self.complete()).and_then(|()| self.take_name());
-        match placed.and_then(|()| self.open(&self.to, config, LastStop::Clean).map_err(io::Error::other)) {
+        match placed.and_then(|()| self.open(&self.to, config, LastShutdown::Clean).map_err(io::Error::other)) {
             Ok(moved) => MoveResult { log: Ok(moved), error: None, set_aside: self.set_aside(log) },
             Err(error) => {
                 drop(log);
@@ -177,7 +177,7 @@ impl FutureLog {
         }
     }
 
-    fn open(&self, dir: &Arc<LogDir>, config: &Arc<LogConfig>, stop: LastStop) -> Result<Log, OpenError> {
+    fn open(&self, dir: &Arc<LogDir>, config: &Arc<LogConfig>, stop: LastShutdown) -> Result<Log, OpenError> {
         Log::open(dir, &self.name, Arc::clone(config), stop)
     }
 

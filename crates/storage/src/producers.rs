@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::transactions::{StaleEnd, TransactionEnd};
+use crate::transactions::{StaleMarkerError, TransactionEnd};
 
 /// The state of all idempotent producers of one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub enum SequenceError {
     /// The batch belongs to a transaction, but the producer's coordinator has not confirmed that the transaction has records in this
     /// log.
     #[error("producer {producer_id} has no transaction in this partition")]
-    NotEnrolled {
+    NotVerified {
         /// The id of the producer that sent the batch.
         producer_id: ProducerId,
     },
@@ -171,17 +171,17 @@ impl ProducerStates {
     }
 
     /// Checks whether the marker `end` may be written now.
-    pub(crate) fn check_end(&self, end: &TransactionEnd) -> Result<(), StaleEnd> {
+    pub(crate) fn check_end(&self, end: &TransactionEnd) -> Result<(), StaleMarkerError> {
         let Some(producer) = self.0.get(&end.producer_id) else { return Ok(()) };
         let (producer_id, epoch, current) = (end.producer_id, end.producer_epoch, producer.epoch);
         // With an epoch for each transaction, a marker of the present epoch can only be for one that has ended already.
         let is_repeated = producer.transaction_start.is_none() || epoch == ProducerEpoch(i16::MAX);
         if epoch < current || end.has_own_epoch && epoch == current && !is_repeated {
-            return Err(StaleEnd::Epoch { producer_id, epoch, current });
+            return Err(StaleMarkerError::Epoch { producer_id, epoch, current });
         }
         let (epoch, current) = (end.marker.coordinator_epoch, producer.coordinator_epoch);
         // A coordinator that has been replaced must not end the transactions of its successor.
-        if epoch < current { Err(StaleEnd::Coordinator { epoch, current }) } else { Ok(()) }
+        if epoch < current { Err(StaleMarkerError::Coordinator { epoch, current }) } else { Ok(()) }
     }
 
     /// Returns the newest epoch of a producer, if the log knows it.

@@ -1,6 +1,6 @@
 //! Opens a log: finds out which of its bytes are valid batches, and the state that belongs to them.
 //!
-//! How much is verified depends on how the last process stopped ([`LastStop`]):
+//! How much is verified depends on how the last process stopped ([`LastShutdown`]):
 //!
 //! - After a clean stop the files are as they were closed. Only the end of the last segment is looked up.
 //! - After the death of the process the page cache still has all writes. Only the batches after the last index entry are
@@ -54,7 +54,7 @@ use crate::files::Durable;
 use crate::files::offset_gaps;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
-use crate::log_dir::{LastStop, LogDir, LogDirFailed};
+use crate::log_dir::{LastShutdown, LogDir, LogDirFailed};
 use crate::producers::ProducerStates;
 use crate::retention::append_times::AppendTimes;
 #[cfg(doc)]
@@ -91,7 +91,7 @@ pub(crate) fn open(
     dir: &LogDir,
     name: &str,
     config: &LogConfig,
-    stop: LastStop,
+    stop: LastShutdown,
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
     let opened = try_open(dir, name, config, stop, syncs);
@@ -103,7 +103,7 @@ fn try_open(
     dir: &LogDir,
     name: &str,
     config: &LogConfig,
-    stop: LastStop,
+    stop: LastShutdown,
     syncs: RecoverySyncMode,
 ) -> Result<RecoveredLog, OpenError> {
     let path = dir.path().join(name);
@@ -113,11 +113,11 @@ fn try_open(
     let files = LogFiles::new(dir.open_files(), &path);
     let recovery_point = dir.recovery_point(name)?;
     let has_recovery_point = recovery_point.is_some();
-    let is_sure = matches!(stop, LastStop::Clean | LastStop::ProcessCrash);
+    let is_sure = matches!(stop, LastShutdown::Clean | LastShutdown::ProcessCrash);
     let durable_below = if is_sure { Offset(i64::MAX) } else { recovery_point.unwrap_or_default() };
     let opening =
         RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
-    if stop == LastStop::Clean
+    if stop == LastShutdown::Clean
         && let Some(recovered) = dir.take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
         // Before the log can take an append, which a log of this name in a missing directory would lack.
@@ -167,8 +167,8 @@ const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 impl RecoveryContext<'_> {
     /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the settings
     /// ask for no flushes, and the recovery point is known. Otherwise opens the log durably.
-    fn open_soon_or_safely(self, stop: LastStop, recovery_point: Option<Offset>) -> io::Result<RecoveredLog> {
-        if stop == LastStop::ProcessCrash
+    fn open_soon_or_safely(self, stop: LastShutdown, recovery_point: Option<Offset>) -> io::Result<RecoveredLog> {
+        if stop == LastShutdown::ProcessCrash
             && self.config.leaves_syncs_to_kernel()
             && let Some(point) = recovery_point
         {
@@ -181,7 +181,7 @@ impl RecoveryContext<'_> {
         self.open(stop, recovery_point.unwrap_or_default())
     }
 
-    fn open(self, stop: LastStop, recovery_point: Offset) -> io::Result<RecoveredLog> {
+    fn open(self, stop: LastShutdown, recovery_point: Offset) -> io::Result<RecoveredLog> {
         let mut listing = LogFileListing::read(self)?;
         // First, because a finished compaction replaces segments that the other steps would read.
         if unfinished_files::settle(self, &listing)? {
@@ -189,19 +189,19 @@ impl RecoveryContext<'_> {
         }
         if self.dir.has_foreign_logs() {
             // Kafka's log cleaner leaves gaps without a note. They must be allowed before any batch is verified.
-            let closed = if stop == LastStop::Clean { listing.logs.last().copied() } else { None };
+            let closed = if stop == LastShutdown::Clean { listing.logs.last().copied() } else { None };
             offset_gaps::expect_foreign(self.disk(), self.path, closed.unwrap_or_default())?;
             listing = LogFileListing::read(self)?;
         }
         // If the files contradict the mark of a clean stop, the log is recovered like any other.
-        if stop == LastStop::Clean
+        if stop == LastShutdown::Clean
             && let Some(recovered) = self.open_clean(&listing)?
         {
             return Ok(RecoveredLog { durability: Durability::Closed, ..recovered });
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
         // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.
-        if stop != LastStop::ProcessCrash {
+        if stop != LastShutdown::ProcessCrash {
             let durable = if self.syncs == RecoverySyncMode::PerFile { Durable::Yes } else { Durable::No };
             AppendTimes::truncate_file(self.disk(), self.path, recovered.next_offset, durable)?;
         }
@@ -212,8 +212,9 @@ impl RecoveryContext<'_> {
         }
         // If only the process died and the recovery point is the end of the log, all records were durable. That doesn't prove
         // that the name of an empty last segment was.
-        let was_durable =
-            stop == LastStop::ProcessCrash && recovery_point == recovered.next_offset && !recovered.active.is_empty();
+        let was_durable = stop == LastShutdown::ProcessCrash
+            && recovery_point == recovered.next_offset
+            && !recovered.active.is_empty();
         let needs_sync = self.syncs == RecoverySyncMode::ByCaller && !was_durable;
         Ok(RecoveredLog { durability: if needs_sync { Durability::AfterSync } else { Durability::All }, ..recovered })
     }
@@ -238,7 +239,7 @@ impl RecoveryContext<'_> {
         })
     }
 
-    fn recover(self, listing: &LogFileListing, stop: LastStop, recovery_point: Offset) -> io::Result<RecoveredLog> {
+    fn recover(self, listing: &LogFileListing, stop: LastShutdown, recovery_point: Offset) -> io::Result<RecoveredLog> {
         let mut gap = match self.recover_up_to_gap(listing, stop, recovery_point)? {
             Ok(recovered) => return Ok(recovered),
             Err(gap) => gap,
@@ -256,10 +257,10 @@ impl RecoveryContext<'_> {
     fn recover_up_to_gap(
         self,
         listing: &LogFileListing,
-        stop: LastStop,
+        stop: LastShutdown,
         recovery_point: Offset,
     ) -> io::Result<Result<RecoveredLog, LostWriteGap>> {
-        let is_process = stop == LastStop::ProcessCrash;
+        let is_process = stop == LastShutdown::ProcessCrash;
         // Index entries are written after their batches, but only the page cache keeps that order.
         let trusted = if is_process { TrustedPrefix::Indexed } else { TrustedPrefix::Below(recovery_point) };
         let logs = last_segment::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
@@ -269,7 +270,7 @@ impl RecoveryContext<'_> {
         // Everything was synced before a compaction began.
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
         // Without a recovery point nobody knows what was synced, so no record is given up.
-        let may_have_gaps = stop == LastStop::PowerFailure && self.has_recovery_point;
+        let may_have_gaps = stop == LastShutdown::PowerFailure && self.has_recovery_point;
         let crash = CrashAssumptions { recovery_point, may_have_gaps };
         let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,

@@ -48,7 +48,7 @@ use repair::SegmentRepair;
 
 pub use damage_survey::LostRecords;
 pub use error::RepairError;
-pub use repair_options::{ReadReplica, RepairRun, ReplicaRecords};
+pub use repair_options::{ReadReplica, RepairOptions, ReplicaRecords};
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
@@ -117,7 +117,7 @@ impl Scrub {
     ///
     /// # Errors
     /// The segment is as before after any error. After an error of a write the log directory has failed.
-    pub fn repair(&self, base_offset: Offset, run: &RepairRun<'_>) -> Result<PathBuf, RepairError> {
+    pub fn repair(&self, base_offset: Offset, run: &RepairOptions<'_>) -> Result<PathBuf, RepairError> {
         // Records that are not committed may differ between the replicas.
         let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
         let (segment, end) = found.ok_or(RepairError::GivenUp)?;

@@ -9,8 +9,8 @@ mod verification;
 
 pub use aborted_index::AbortedTransaction;
 pub(crate) use aborted_index::{TransactionIndex, encode as encode_aborted, is_loss, pick};
-pub use end_marker::{StaleEnd, TransactionEnd};
+pub use end_marker::{StaleMarkerError, TransactionEnd};
 pub(crate) use index_checksum::TxnIndexChecksum;
 pub(crate) use last_stable_offset::UnstableTransactions;
-pub use verification::Enrolment;
 pub(crate) use verification::TransactionVerifications;
+pub use verification::VerificationGuard;

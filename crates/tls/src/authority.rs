@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Other nodes of a cluster have `ca.pem` without the key, and `node.pem` in place of `server.pem`
-//! ([`MemberCertificate`](crate::MemberCertificate)).
+//! ([`IssuedNodeCertificate`](crate::IssuedNodeCertificate)).
 //!
 //! Only the owner can read the files with keys. Each file is replaced as a whole, so a crash leaves the old or the new one.
 

@@ -44,9 +44,10 @@ mod store_formats;
 mod test_keystores;
 mod trust;
 
-pub use authority::node_certificate::{CertificateRequest, CheckedRequest, MemberCertificate, inviting_authority};
+pub use authority::node_certificate::{
+    CertificateRequest, CheckedCertificateRequest, IssuedNodeCertificate, inviting_authority,
+};
 pub use authority::{Authority, AuthorityError, ClientCertificate};
-pub use certificate::SubjectAltName as Name;
 pub use certificate::{Certificate, Fingerprint, SubjectAltName};
 pub use client_config::client;
 pub use listener::in_memory_handshake::handshake;

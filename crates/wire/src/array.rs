@@ -4,7 +4,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use crate::{DecodeError, Field, Nullable, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
 /// The elements of an array in a message.
 ///
@@ -139,7 +139,7 @@ fn walk<'a, T: Field<'a>>(r: &mut Reader<'a>, count: usize, version: i16) -> Res
 
 impl<'a, T: Field<'a>> Field<'a> for Array<'a, T> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        Self::read_nullable(r, version)?.ok_or_else(|| r.error(Reason::Null))
+        Self::read_nullable(r, version)?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     fn write(&self, w: &mut Writer<'_>, version: i16) {

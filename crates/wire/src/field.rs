@@ -2,7 +2,7 @@
 
 use record::Uuid;
 
-use crate::{DecodeError, ErrorCode, Message, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, ErrorCode, Message, Reader, Writer};
 
 /// A type that a field of a Kafka message, or an element of an array in it, can have, with its encoding.
 pub trait Field<'a>: Sized {
@@ -55,7 +55,7 @@ impl<'a> Reader<'a> {
         allowed: bool,
     ) -> Result<Option<T>, DecodeError> {
         match T::read_nullable(self, version) {
-            Ok(None) if !allowed => Err(self.error(Reason::Null).in_field(name)),
+            Ok(None) if !allowed => Err(self.error(DecodeErrorKind::Null).in_field(name)),
             read => read.map_err(|error| error.in_field(name)),
         }
     }
@@ -110,7 +110,7 @@ impl<'a, T: Message<'a>> Nullable<'a> for T {
         match i8::read(r, version)? {
             -1 => Ok(None),
             1 => T::decode(r, version).map(Some),
-            _ => Err(r.error(Reason::InvalidMarker)),
+            _ => Err(r.error(DecodeErrorKind::InvalidMarker)),
         }
     }
 
@@ -191,7 +191,7 @@ impl Field<'_> for ErrorCode {
 impl<'a> Field<'a> for &'a str {
     #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
-        r.nullable_string()?.ok_or_else(|| r.error(Reason::Null))
+        r.nullable_string()?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     #[inline]
@@ -215,7 +215,7 @@ impl<'a> Nullable<'a> for &'a str {
 impl<'a> Field<'a> for &'a [u8] {
     #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
-        r.nullable_bytes()?.ok_or_else(|| r.error(Reason::Null))
+        r.nullable_bytes()?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     #[inline]

@@ -1,7 +1,9 @@
 //! Encodes and decodes complete frames, which consist of the size, the header and the body of a message.
 
 use crate::header::{encode_request_header, encode_response_header};
-use crate::{Cut, DecodeError, Encoded, Message, Reader, Request, RequestHeader, Response, Text, Writer};
+use crate::{
+    DecodeError, EncodedResponseInfo, Message, Reader, RecordsHole, Request, RequestHeader, Response, Text, Writer,
+};
 
 /// Decodes the body of a request or response, which must end with the frame.
 ///
@@ -30,11 +32,11 @@ pub fn decode_request<'a, M: Request + Message<'a>>(mut r: Reader<'a>, version: 
 /// If [`Message::encode`] does, or if the frame is longer than 2^31 - 1 bytes.
 pub fn encode_response<'a, R: Response + Message<'a>>(
     out: &mut Vec<u8>,
-    cuts: &mut Vec<Cut>,
+    cuts: &mut Vec<RecordsHole>,
     correlation_id: i32,
     version: i16,
     response: &R,
-) -> Encoded {
+) -> EncodedResponseInfo {
     encode_frame(out, cuts, |w| {
         encode_response_header(w, correlation_id, R::API_KEY, version);
         response.encode(w, version);
@@ -76,7 +78,11 @@ fn encode_request_frame(out: &mut Vec<u8>, header: &RequestHeader<'_>, encode_bo
 
 /// Appends a frame to `out`: its 4-byte size, and what `encode` writes. The size is written last, because it includes the record
 /// data that the sender inserts later.
-fn encode_frame(out: &mut Vec<u8>, cuts: &mut Vec<Cut>, encode: impl FnOnce(&mut Writer<'_>)) -> Encoded {
+fn encode_frame(
+    out: &mut Vec<u8>,
+    cuts: &mut Vec<RecordsHole>,
+    encode: impl FnOnce(&mut Writer<'_>),
+) -> EncodedResponseInfo {
     // `out` and `cuts` may hold earlier responses of the turn.
     let (start, first_cut) = (out.len(), cuts.len());
     out.extend_from_slice(&[0; 4]);

@@ -1,6 +1,6 @@
 //! Encodes and decodes the headers of requests and responses.
 
-use crate::{ApiKey, DecodeError, Field, Reader, Reason, Text, Writer};
+use crate::{ApiKey, DecodeError, DecodeErrorKind, Field, Reader, Text, Writer};
 
 /// The header of a request. It has version 1, or version 2 with tagged fields if the request is flexible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,10 +41,11 @@ pub fn decode_request_header(frame: &[u8]) -> Result<(RequestHeader<'_>, Reader<
 }
 
 fn is_known(r: &Reader<'_>, key: ApiKey, version: i16) -> Result<bool, DecodeError> {
-    let versions = key.versions().ok_or_else(|| r.error(Reason::UnknownApiKey).in_field("RequestHeader.api_key"))?;
+    let versions =
+        key.versions().ok_or_else(|| r.error(DecodeErrorKind::UnknownApiKey).in_field("RequestHeader.api_key"))?;
     match versions.contains(version) {
         false if key != ApiKey::API_VERSIONS => {
-            Err(r.error(Reason::UnsupportedVersion).in_field("RequestHeader.api_version"))
+            Err(r.error(DecodeErrorKind::UnsupportedVersion).in_field("RequestHeader.api_version"))
         }
         known => Ok(known),
     }

@@ -3,7 +3,7 @@
 //! A message is a plain struct with `#[derive(Message)]`, and its declaration is the schema. Decoding borrows from the frame and
 //! allocates nothing: an array becomes a lazy view ([`Array`]) whose elements were all checked, so that iteration cannot fail.
 //! Encoding appends to a buffer of the caller. It can leave out record data ([`Records::Hole`]) and return the position as a
-//! [`Cut`], so that the sender inserts the data from a file.
+//! [`RecordsHole`], so that the sender inserts the data from a file.
 //!
 //! Deliberately absent: I/O, the meaning of any field, and the choice of the versions that a broker supports.
 
@@ -36,7 +36,7 @@ pub use header::{RequestHeader, decode_request_header, decode_response_header};
 pub use kafka_error::{KafkaError, MESSAGE_BYTES_MAX};
 pub use lossy_text::Text;
 pub use message::{Api, Message, Request, Response};
-pub use reader::{DecodeError, Reader, Reason};
+pub use reader::{DecodeError, DecodeErrorKind, Reader};
 pub use records::Records;
 pub use wire_derive::Message;
-pub use writer::{Cut, Encoded, Writer};
+pub use writer::{EncodedResponseInfo, RecordsHole, Writer};

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use crate::{DecodeError, Field, Nullable, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
 /// A string that the broker stores or displays but never compares with another one, such as a client id, the metadata of a
 /// committed offset, or the reason why a member leaves.
@@ -74,7 +74,7 @@ impl fmt::Debug for Text<'_> {
 impl<'a> Field<'a> for Text<'a> {
     #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        Self::read_nullable(r, version)?.ok_or_else(|| r.error(Reason::Null))
+        Self::read_nullable(r, version)?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     #[inline]

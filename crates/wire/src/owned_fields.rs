@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp};
 
-use crate::{DecodeError, Field, Nullable, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
 impl Field<'_> for Arc<str> {
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
-        Self::read_nullable(r, version)?.ok_or_else(|| r.error(Reason::Null))
+        Self::read_nullable(r, version)?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     fn write(&self, w: &mut Writer<'_>, _version: i16) {
@@ -30,7 +30,7 @@ impl Nullable<'_> for Arc<str> {
 /// Encodes a byte string. For an array of other elements, see the implementation for [`Vec`].
 impl Field<'_> for Arc<[u8]> {
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
-        r.nullable_bytes()?.map(Arc::from).ok_or_else(|| r.error(Reason::Null))
+        r.nullable_bytes()?.map(Arc::from).ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     fn write(&self, w: &mut Writer<'_>, _version: i16) {
@@ -41,7 +41,7 @@ impl Field<'_> for Arc<[u8]> {
 /// Encodes an array. The vector grows with the elements that are decoded, not by the number that the bytes declare.
 impl<'a, T: Field<'a>> Field<'a> for Vec<T> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        Self::read_nullable(r, version)?.ok_or_else(|| r.error(Reason::Null))
+        Self::read_nullable(r, version)?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     fn write(&self, w: &mut Writer<'_>, version: i16) {
@@ -142,6 +142,6 @@ mod tests {
     #[test]
     fn a_declared_count_is_compared_with_the_bytes() {
         let mut r = Reader::new(&[0x7f, 0xff, 0xff, 0xff, 1]);
-        assert_eq!(Vec::<BrokerId>::read(&mut r, 0).unwrap_err().reason, Reason::FalseCount);
+        assert_eq!(Vec::<BrokerId>::read(&mut r, 0).unwrap_err().reason, DecodeErrorKind::FalseCount);
     }
 }

@@ -46,7 +46,7 @@ impl<'a> Reader<'a> {
     /// `version` is not in `versions`.
     pub fn begin(&mut self, version: i16, versions: Versions, flexible: i16) -> Result<(), DecodeError> {
         if !versions.contains(version) {
-            return Err(self.error(Reason::UnsupportedVersion));
+            return Err(self.error(DecodeErrorKind::UnsupportedVersion));
         }
         self.flexible = version >= flexible;
         Ok(())
@@ -57,7 +57,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// There are unread bytes.
     pub fn finish(&self) -> Result<(), DecodeError> {
-        if self.remaining() == 0 { Ok(()) } else { Err(self.error(Reason::TrailingBytes)) }
+        if self.remaining() == 0 { Ok(()) } else { Err(self.error(DecodeErrorKind::TrailingBytes)) }
     }
 
     /// Reads the next `len` bytes.
@@ -71,7 +71,7 @@ impl<'a> Reader<'a> {
                 self.at += len;
                 Ok(taken)
             }
-            None => Err(self.error(Reason::Truncated)),
+            None => Err(self.error(DecodeErrorKind::Truncated)),
         }
     }
 
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
                 self.at += N;
                 Ok(*taken)
             }
-            None => Err(self.error(Reason::Truncated)),
+            None => Err(self.error(DecodeErrorKind::Truncated)),
         }
     }
 
@@ -118,7 +118,7 @@ impl<'a> Reader<'a> {
         match self.take_array()? {
             // Four bytes have given 28 bits, so the fifth may have only four.
             [byte] if byte < 0x10 => Ok(value | u32::from(byte) << 28),
-            _ => Err(self.error(Reason::LongVarint)),
+            _ => Err(self.error(DecodeErrorKind::LongVarint)),
         }
     }
 
@@ -128,7 +128,7 @@ impl<'a> Reader<'a> {
     /// The string is longer than 32,767 bytes or than the unread bytes, or is not UTF-8.
     pub fn nullable_string(&mut self) -> Result<Option<&'a str>, DecodeError> {
         let Some(bytes) = self.nullable_text()? else { return Ok(None) };
-        std::str::from_utf8(bytes).map(Some).map_err(|_| self.error(Reason::InvalidUtf8))
+        std::str::from_utf8(bytes).map(Some).map_err(|_| self.error(DecodeErrorKind::InvalidUtf8))
     }
 
     /// Reads a string that need not be UTF-8, or null. Every negative length stands for null.
@@ -143,7 +143,7 @@ impl<'a> Reader<'a> {
         };
         let Some(len) = len else { return Ok(None) };
         if len > MAX_STRING_LEN {
-            return Err(self.error(Reason::LongString));
+            return Err(self.error(DecodeErrorKind::LongString));
         }
         self.take(len).map(Some)
     }
@@ -166,7 +166,7 @@ impl<'a> Reader<'a> {
     pub fn count(&mut self) -> Result<Option<usize>, DecodeError> {
         match self.len()? {
             // A false count must not decide how long a caller loops or how much it allocates.
-            Some(count) if count > self.remaining() => Err(self.error(Reason::FalseCount)),
+            Some(count) if count > self.remaining() => Err(self.error(DecodeErrorKind::FalseCount)),
             count => Ok(count),
         }
     }
@@ -202,7 +202,7 @@ impl<'a> Reader<'a> {
             return Ok(0);
         }
         let count = self.unsigned_varint()?;
-        if count as usize > self.remaining() / 2 { Err(self.error(Reason::FalseCount)) } else { Ok(count) }
+        if count as usize > self.remaining() / 2 { Err(self.error(DecodeErrorKind::FalseCount)) } else { Ok(count) }
     }
 
     /// Reads a tagged field. Returns its tag, and a reader of its bytes.
@@ -213,7 +213,7 @@ impl<'a> Reader<'a> {
         let tag = self.unsigned_varint()?;
         let len = self.unsigned_varint()? as usize;
         let at = self.at;
-        self.take(len).map_err(|_| self.error(Reason::TagTruncated))?;
+        self.take(len).map_err(|_| self.error(DecodeErrorKind::TagTruncated))?;
         // The earlier bytes stay in the slice, so that errors have positions in the whole frame.
         Ok((tag, Reader { bytes: &self.bytes[..at + len], at, flexible: self.flexible }))
     }
@@ -242,7 +242,7 @@ impl<'a> Reader<'a> {
 
     /// Returns an error with this reason at the current position in the frame.
     #[cold]
-    pub fn error(&self, reason: Reason) -> DecodeError {
+    pub fn error(&self, reason: DecodeErrorKind) -> DecodeError {
         DecodeError { reason, at: self.at, field: "" }
     }
 }
@@ -253,7 +253,7 @@ impl<'a> Reader<'a> {
 #[error("{reason} at byte {at} of the frame{}{field}", if field.is_empty() { "" } else { ", in " })]
 pub struct DecodeError {
     /// The rule of the protocol that the bytes violate.
-    pub reason: Reason,
+    pub reason: DecodeErrorKind,
     /// The position of the error, in bytes from the start of the frame without its size.
     pub at: usize,
     /// The name of the field that has the error, as `Struct.field`; empty if the error is in no field.
@@ -274,7 +274,7 @@ impl DecodeError {
 
 /// A violation of the protocol in the bytes of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum Reason {
+pub enum DecodeErrorKind {
     /// A value or its length exceeds the bytes that the message has left.
     #[error("a value goes beyond the end")]
     Truncated,

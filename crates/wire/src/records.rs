@@ -1,6 +1,6 @@
 //! The record batches in Produce requests and Fetch responses.
 
-use crate::{DecodeError, Field, Nullable, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
 /// The record batches of one partition in a Produce request or a Fetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -8,7 +8,7 @@ pub enum Records<'a> {
     /// The bytes of the record batches. Decoding always returns this variant.
     Bytes(&'a [u8]),
     /// A gap for record batches of the given size in bytes, which the sender inserts later. Encoding writes this length and adds
-    /// a [`Cut`](crate::Cut).
+    /// a [`RecordsHole`](crate::RecordsHole).
     Hole(usize),
 }
 
@@ -51,7 +51,7 @@ impl<'a> From<&'a [u8]> for Records<'a> {
 
 impl<'a> Field<'a> for Records<'a> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        Self::read_nullable(r, version)?.ok_or_else(|| r.error(Reason::Null))
+        Self::read_nullable(r, version)?.ok_or_else(|| r.error(DecodeErrorKind::Null))
     }
 
     fn write(&self, w: &mut Writer<'_>, _version: i16) {

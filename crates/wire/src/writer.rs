@@ -5,7 +5,7 @@ use crate::{ErrorCode, Versions};
 
 /// A position in the buffer where the sender must insert bytes that are not in the buffer, such as record data from a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct RecordsHole {
     /// The index in the buffer before which the bytes are to be inserted.
     pub at: usize,
     /// The number of bytes to insert, which may be 0.
@@ -16,7 +16,7 @@ pub struct Cut {
 #[derive(Debug)]
 pub struct Writer<'a> {
     out: &'a mut Vec<u8>,
-    cuts: &'a mut Vec<Cut>,
+    cuts: &'a mut Vec<RecordsHole>,
     flexible: bool,
     errors: Vec<ErrorCode>,
     throttle_time_at: Option<usize>,
@@ -24,7 +24,7 @@ pub struct Writer<'a> {
 
 /// The facts about an encoded response that its sender needs.
 #[derive(Debug, Default)]
-pub struct Encoded {
+pub struct EncodedResponseInfo {
     /// The error codes in the response, in order.
     pub errors: Vec<ErrorCode>,
     /// The index in the buffer of the field `throttle_time_ms`, which the sender may still change; `None` if the response has no such field
@@ -35,7 +35,7 @@ pub struct Encoded {
 impl<'a> Writer<'a> {
     /// Returns a writer that appends to `out` in the non-flexible encoding. The positions at which record data is to be inserted
     /// are appended to `cuts` in order.
-    pub fn new(out: &'a mut Vec<u8>, cuts: &'a mut Vec<Cut>) -> Writer<'a> {
+    pub fn new(out: &'a mut Vec<u8>, cuts: &'a mut Vec<RecordsHole>) -> Writer<'a> {
         Writer { out, cuts, flexible: false, errors: Vec::new(), throttle_time_at: None }
     }
 
@@ -54,8 +54,8 @@ impl<'a> Writer<'a> {
         self.throttle_time_at = Some(self.out.len());
     }
 
-    pub(crate) fn into_encoded(self) -> Encoded {
-        Encoded { errors: self.errors, throttle_time_at: self.throttle_time_at }
+    pub(crate) fn into_encoded(self) -> EncodedResponseInfo {
+        EncodedResponseInfo { errors: self.errors, throttle_time_at: self.throttle_time_at }
     }
 
     /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged fields
@@ -128,7 +128,7 @@ impl<'a> Writer<'a> {
     /// them.
     pub fn hole(&mut self, len: usize) {
         self.len(Some(len));
-        self.cuts.push(Cut { at: self.out.len(), len });
+        self.cuts.push(RecordsHole { at: self.out.len(), len });
     }
 
     /// Appends the length of a byte string or of an array; `None` for null.

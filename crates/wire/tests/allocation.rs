@@ -2,12 +2,12 @@
 
 extern crate ottla_wire as wire;
 
-#[path = "../../../tests/messages/counting.rs"]
+#[path = "../../../tests/messages/counting_allocator.rs"]
 mod counting;
 
 use wire::messages::metadata::MetadataRequest;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use wire::{Array, Reader, Reason, Records};
+use wire::{Array, DecodeErrorKind, Reader, Records};
 
 use counting::counted;
 
@@ -52,6 +52,6 @@ fn ten_million_unknown_tags_are_passed_over_without_allocation() {
 fn a_false_count_and_its_error_cost_no_allocation() {
     let body = [0x7f, 0xff, 0xff, 0xff, 0, 1, b't'];
     let (request, allocations) = counted(|| wire::decode_body::<MetadataRequest<'_>>(Reader::new(&body), 1));
-    assert_eq!(request.unwrap_err().reason, Reason::FalseCount);
+    assert_eq!(request.unwrap_err().reason, DecodeErrorKind::FalseCount);
     assert_eq!(allocations, 0);
 }

@@ -10,7 +10,7 @@ use super::retrying_connection::{Coordinator, RetryingConnection};
 use super::steps::{PRODUCERS, Sequence};
 use crate::apache_kafka::Kafka;
 use crate::batch::{self, Identity, Record};
-use crate::harness::{Broker, Place, ottla_binary, unused_port};
+use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_port};
 use crate::three_nodes::listeners;
 
 /// The settings of both brokers, besides `server.properties`. No member's session ends by itself, and each heartbeat
@@ -73,7 +73,7 @@ fn start_ottla() -> Broker {
         .unwrap();
     let mut command = Command::new(ottla_binary());
     command.args(["serve", "--config"]).arg(properties).arg("--data").arg(home.path().join("data"));
-    let mut ottla = Broker::of_program(&command, format!("127.0.0.1:{port}"), home, Place::default());
+    let mut ottla = Broker::of_program(&command, format!("127.0.0.1:{port}"), home, BrokerPlacement::default());
     ottla.start_again();
     ottla
 }

@@ -12,7 +12,7 @@ use crate::broker_process::SharedAddress;
 use crate::calls::{FETCH, fetch_request};
 use crate::campaign::Random;
 use crate::connection::FallibleConnection;
-use crate::recorder::Pen;
+use crate::recorder::Recorder;
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 const CORRUPT_MESSAGE: i16 = 2;
@@ -22,9 +22,9 @@ const ROUNDS_PER_LISTING: u64 = 16;
 
 /// Reads records until the test stops all clients, and connects again after each crash of the broker. Returns 0, because a
 /// consumer has no producer id to renew.
-pub fn run(shared_address: &SharedAddress, pen: Pen, topic: &Topic, seed: u64) -> u64 {
+pub fn run(shared_address: &SharedAddress, recorder: Recorder, topic: &Topic, seed: u64) -> u64 {
     let positions = vec![(0, false); usize::from(topic.partitions)];
-    let mut consumer = Consumer { pen, topic, positions, random: Random(seed), last_timestamp: 0 };
+    let mut consumer = Consumer { recorder, topic, positions, random: Random(seed), last_timestamp: 0 };
     while let Some((address, incarnation)) = shared_address.find() {
         let ended = FallibleConnection::to(&address).and_then(|mut connection| {
             while !shared_address.is_stopped() {
@@ -41,7 +41,7 @@ pub fn run(shared_address: &SharedAddress, pen: Pen, topic: &Topic, seed: u64) -
 }
 
 struct Consumer<'a> {
-    pen: Pen,
+    recorder: Recorder,
     topic: &'a Topic,
     /// For each partition, the next offset to read, and whether the consumer has moved there after an error instead of following
     /// the last record.
@@ -67,17 +67,17 @@ impl Consumer<'_> {
 
     fn poll(&mut self, connection: &mut FallibleConnection, partition: u16, incarnation: u16) -> io::Result<()> {
         let (offset, is_reset) = self.positions[usize::from(partition)];
-        let mut event = self.pen.event(Kind::Poll, Phase::Invoke, self.topic.partition(partition), incarnation);
+        let mut event = self.recorder.event(Kind::Poll, Phase::Invoke, self.topic.partition(partition), incarnation);
         (event.offset, event.flags) = (offset, if is_reset { flags::RESET } else { 0 });
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         let request = fetch_request(&self.topic.name, i32::from(partition), offset, FETCH_BYTES);
         let answer = connection.call(FETCH, &request.with_max_wait_ms(5).with_min_bytes(1));
-        let answer = answer.inspect_err(|_| self.pen.write(Event { phase: Phase::Info, ..event }, &[]))?;
+        let answer = answer.inspect_err(|_| self.recorder.write(Event { phase: Phase::Info, ..event }, &[]))?;
         let Some(data) = answer.responses.first().and_then(|topic| topic.partitions.first()) else {
             return Err(io::Error::other("no response for the partition"));
         };
         if data.error_code != 0 {
-            self.pen.write(Event { phase: Phase::Fail, error: data.error_code, ..event }, &[]);
+            self.recorder.write(Event { phase: Phase::Fail, error: data.error_code, ..event }, &[]);
             return self.recover(connection, partition, data.error_code);
         }
         let (mut entries, mut damaged) = (Vec::new(), None);
@@ -93,11 +93,11 @@ impl Consumer<'_> {
         let next = entries.last().map_or(offset, |entry| entry.offset + 1);
         self.last_timestamp = entries.last().map_or(self.last_timestamp, |entry| entry.timestamp);
         let count = entries.len() as u32;
-        self.pen.write(Event { phase: Phase::Ok, aux: data.high_watermark, count, ..event }, &entries);
+        self.recorder.write(Event { phase: Phase::Ok, aux: data.high_watermark, count, ..event }, &entries);
         self.positions[usize::from(partition)] = (next, false);
         if let Some((offset, next)) = damaged {
             let flags = event.flags | flags::BAD_CHECKSUM;
-            self.pen.write(Event { phase: Phase::Fail, error: CORRUPT_MESSAGE, offset, flags, ..event }, &[]);
+            self.recorder.write(Event { phase: Phase::Fail, error: CORRUPT_MESSAGE, offset, flags, ..event }, &[]);
             self.positions[usize::from(partition)] = (next, true);
         }
         Ok(())
@@ -132,16 +132,17 @@ impl Consumer<'_> {
         asked: i64,
         incarnation: u16,
     ) -> io::Result<()> {
-        let mut event = self.pen.event(Kind::ListOffsets, Phase::Invoke, self.topic.partition(partition), incarnation);
+        let mut event =
+            self.recorder.event(Kind::ListOffsets, Phase::Invoke, self.topic.partition(partition), incarnation);
         event.aux = asked;
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         let answer = connection.list_offsets(&self.topic.name, i32::from(partition), asked);
         event.phase = Phase::Info;
         if let Ok((error, offset, timestamp)) = answer {
             (event.error, event.offset, event.value) = (error, offset, timestamp as u64);
             event.phase = if error == 0 { Phase::Ok } else { Phase::Fail };
         }
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         answer.map(|_| ())
     }
 }

@@ -8,7 +8,7 @@ use super::{Topic, records};
 use crate::batch;
 use crate::calls::{FETCH, fetch_request};
 use crate::connection::FallibleConnection;
-use crate::recorder::Pen;
+use crate::recorder::Recorder;
 
 /// The damage that a test found when it read all records of a topic at its end.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -20,11 +20,11 @@ pub struct DamageCounts {
     pub seen: u64,
 }
 
-/// Reads all records of a topic at the end of a test, and records them with `pen` for the verdict. `incarnation` is the number of
+/// Reads all records of a topic at the end of a test, and records them with `recorder` for the verdict. `incarnation` is the number of
 /// the broker's process. Fails if the broker doesn't respond, or if it returns an error that isn't about damage.
 pub fn read_all(
     connection: &mut FallibleConnection,
-    pen: &mut Pen,
+    recorder: &mut Recorder,
     topic: &Topic,
     incarnation: u16,
 ) -> io::Result<DamageCounts> {
@@ -42,9 +42,9 @@ pub fn read_all(
         loop {
             let asked = offset;
             let entries = fetch(connection, topic, partition, &mut offset, end, &mut damage)?;
-            let event = pen.event(Kind::FinalRead, Phase::Ok, topic.partition(partition), incarnation);
+            let event = recorder.event(Kind::FinalRead, Phase::Ok, topic.partition(partition), incarnation);
             let count = entries.len() as u32;
-            pen.write(Event { offset: asked, aux: end, count, ..event }, &entries);
+            recorder.write(Event { offset: asked, aux: end, count, ..event }, &entries);
             if offset >= end || entries.is_empty() {
                 break;
             }

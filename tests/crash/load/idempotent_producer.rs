@@ -15,7 +15,7 @@ use crate::broker_process::SharedAddress;
 use crate::calls::{PRODUCE, produce_request};
 use crate::campaign::Random;
 use crate::connection::FallibleConnection;
-use crate::recorder::Pen;
+use crate::recorder::Recorder;
 
 /// The maximum number of batches that wait for their responses. The broker remembers the same number of batches per producer
 /// (KIP-98).
@@ -30,15 +30,24 @@ const UNKNOWN_PRODUCER_ID: i16 = 59;
 /// how often the producer needed a new producer id.
 pub fn run(
     shared_address: &SharedAddress,
-    pen: Pen,
+    recorder: Recorder,
     topic: &Topic,
     partition: u16,
     shape: LoadShape,
     seed: u64,
 ) -> u64 {
     let waiting = VecDeque::new();
-    let mut producer =
-        Producer { pen, topic, partition, shape, random: Random(seed), identity: None, waiting, next: 0, renewals: 0 };
+    let mut producer = Producer {
+        recorder,
+        topic,
+        partition,
+        shape,
+        random: Random(seed),
+        identity: None,
+        waiting,
+        next: 0,
+        renewals: 0,
+    };
     while let Some((address, incarnation)) = shared_address.find() {
         let ended = FallibleConnection::to(&address)
             .and_then(|mut connection| producer.serve(shared_address, &mut connection, incarnation));
@@ -51,7 +60,7 @@ pub fn run(
 }
 
 struct Producer<'a> {
-    pen: Pen,
+    recorder: Recorder,
     topic: &'a Topic,
     partition: u16,
     shape: LoadShape,
@@ -97,14 +106,15 @@ impl Producer<'_> {
     fn send(&mut self, connection: &mut FallibleConnection, incarnation: u16) -> io::Result<()> {
         let identity = self.identity.as_mut().expect("`serve` sets it first");
         let count = 1 + self.random.below(self.shape.records_max);
-        let values = value_of(self.pen.client(), self.next)..value_of(self.pen.client(), self.next + count);
+        let values = value_of(self.recorder.client(), self.next)..value_of(self.recorder.client(), self.next + count);
         let (batch, entries) = records::make(self.topic, self.partition, values, self.shape, *identity);
-        let mut event = self.pen.event(Kind::Send, Phase::Invoke, self.topic.partition(self.partition), incarnation);
+        let mut event =
+            self.recorder.event(Kind::Send, Phase::Invoke, self.topic.partition(self.partition), incarnation);
         (event.value, event.count, event.flags) = (entries[0].value, entries.len() as u32, flags::ACKS_ALL);
         (event.aux, event.producer_epoch, event.sequence) = (identity.producer_id, identity.epoch, identity.sequence);
         self.next += count;
         identity.sequence += count as i32;
-        self.pen.write(event, &entries);
+        self.recorder.write(event, &entries);
         self.waiting.push_back((event, batch.clone()));
         connection.send(PRODUCE, &produce_request(&self.topic.name, i32::from(self.partition), batch))
     }
@@ -116,7 +126,7 @@ impl Producer<'_> {
                 let (event, _) =
                     self.waiting.pop_front().ok_or_else(|| io::Error::other("more responses than requests"))?;
                 let offset = if error == 0 { offset } else { -1 };
-                self.pen.write(Event { phase: Phase::Ok, offset, error, incarnation, ..event }, &[]);
+                self.recorder.write(Event { phase: Phase::Ok, offset, error, incarnation, ..event }, &[]);
                 Ok(())
             }
             OUT_OF_ORDER_SEQUENCE_NUMBER | INVALID_PRODUCER_EPOCH | UNKNOWN_PRODUCER_ID => {
@@ -132,7 +142,7 @@ impl Producer<'_> {
     /// Gives up all batches that wait for a response, and never sends them again. Notes in the client's ledger that nobody knows whether the broker has stored them.
     fn give_up(&mut self) {
         for (event, _) in self.waiting.drain(..) {
-            self.pen.write(Event { phase: Phase::Info, ..event }, &[]);
+            self.recorder.write(Event { phase: Phase::Info, ..event }, &[]);
         }
     }
 }

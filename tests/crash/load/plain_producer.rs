@@ -12,11 +12,11 @@ use crate::broker_process::SharedAddress;
 use crate::calls::{PRODUCE, produce_request};
 use crate::campaign::Random;
 use crate::connection::FallibleConnection;
-use crate::recorder::Pen;
+use crate::recorder::Recorder;
 
 /// Writes batches to random partitions until the test stops all clients, and connects again after each crash of the broker.
 /// Returns 0, because the producer has no id to renew.
-pub fn run(shared_address: &SharedAddress, mut pen: Pen, topic: &Topic, shape: LoadShape, seed: u64) -> u64 {
+pub fn run(shared_address: &SharedAddress, mut recorder: Recorder, topic: &Topic, shape: LoadShape, seed: u64) -> u64 {
     let mut random = Random(seed);
     let mut next = 0;
     while let Some((address, incarnation)) = shared_address.find() {
@@ -29,7 +29,7 @@ pub fn run(shared_address: &SharedAddress, mut pen: Pen, topic: &Topic, shape: L
             let partition = random.below(u64::from(topic.partitions)) as u16;
             let batch = PlainBatch { topic, partition, shape, first: next, count, incarnation };
             next += count;
-            match batch.send(&mut pen, &mut connection) {
+            match batch.send(&mut recorder, &mut connection) {
                 Ok(0) => shared_address.pause(shape.pace),
                 Ok(_) => shared_address.pause(Duration::from_millis(20)),
                 Err(_) => break,
@@ -51,15 +51,16 @@ struct PlainBatch<'a> {
 impl PlainBatch<'_> {
     /// Sends the batch, writes the request and its result to the client's ledger, and returns Kafka's error code. Returns an
     /// error if the outcome is unknown.
-    fn send(&self, pen: &mut Pen, connection: &mut FallibleConnection) -> io::Result<i16> {
-        let acks_all = pen.client().is_multiple_of(2);
-        let values = value_of(pen.client(), self.first)..value_of(pen.client(), self.first + self.count);
+    fn send(&self, recorder: &mut Recorder, connection: &mut FallibleConnection) -> io::Result<i16> {
+        let acks_all = recorder.client().is_multiple_of(2);
+        let values = value_of(recorder.client(), self.first)..value_of(recorder.client(), self.first + self.count);
         let (batch, entries) = records::make(self.topic, self.partition, values, self.shape, Identity::NONE);
-        let mut event = pen.event(Kind::Send, Phase::Invoke, self.topic.partition(self.partition), self.incarnation);
+        let mut event =
+            recorder.event(Kind::Send, Phase::Invoke, self.topic.partition(self.partition), self.incarnation);
         (event.value, event.count) = (entries[0].value, entries.len() as u32);
         event.flags = if acks_all { flags::ACKS_ALL } else { 0 };
         // The ledger gets the send before the broker does, so that no stored record is unknown to the verdict.
-        pen.write(event, &entries);
+        recorder.write(event, &entries);
         let request = produce_request(&self.topic.name, i32::from(self.partition), batch);
         let answer = connection.call(PRODUCE, &request.with_acks(if acks_all { -1 } else { 1 }));
         event.phase = Phase::Info;
@@ -71,7 +72,7 @@ impl PlainBatch<'_> {
                 _ => Phase::Fail,
             };
         }
-        pen.write(event, &[]);
+        recorder.write(event, &[]);
         answer.map(|_| event.error)
     }
 }

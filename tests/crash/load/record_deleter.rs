@@ -9,19 +9,19 @@ use super::Topic;
 use crate::broker_process::SharedAddress;
 use crate::campaign::Random;
 use crate::connection::FallibleConnection;
-use crate::recorder::Pen;
+use crate::recorder::Recorder;
 
 const PACE: Duration = Duration::from_millis(25);
 
 /// Deletes records from random partitions until the test stops all clients, and connects again after each crash of the broker.
 /// Returns 0, because the client has no producer id to renew.
-pub fn run(shared_address: &SharedAddress, mut pen: Pen, topic: &Topic, seed: u64) -> u64 {
+pub fn run(shared_address: &SharedAddress, mut recorder: Recorder, topic: &Topic, seed: u64) -> u64 {
     let mut random = Random(seed);
     while let Some((address, incarnation)) = shared_address.find() {
         let _ = FallibleConnection::to(&address).and_then(|mut connection| {
             while !shared_address.is_stopped() {
                 let partition = random.below(u64::from(topic.partitions)) as u16;
-                delete(&mut connection, &mut pen, topic, partition, incarnation, &mut random)?;
+                delete(&mut connection, &mut recorder, topic, partition, incarnation, &mut random)?;
                 shared_address.pause(PACE);
             }
             Ok(())
@@ -34,7 +34,7 @@ pub fn run(shared_address: &SharedAddress, mut pen: Pen, topic: &Topic, seed: u6
 /// Deletes a random number of records at the start of a partition, sometimes all of them.
 fn delete(
     connection: &mut FallibleConnection,
-    pen: &mut Pen,
+    recorder: &mut Recorder,
     topic: &Topic,
     partition: u16,
     incarnation: u16,
@@ -46,15 +46,15 @@ fn delete(
     if start >= end {
         return Ok(());
     }
-    let mut event = pen.event(Kind::DeleteRecords, Phase::Invoke, topic.partition(partition), incarnation);
+    let mut event = recorder.event(Kind::DeleteRecords, Phase::Invoke, topic.partition(partition), incarnation);
     event.offset = start + 1 + random.below((end - start) as u64) as i64;
-    pen.write(event, &[]);
+    recorder.write(event, &[]);
     let answer = connection.delete_records(name, i32::from(partition), event.offset);
     event.phase = Phase::Info;
     if let Ok((error, start)) = answer {
         (event.error, event.offset) = (error, start);
         event.phase = if error == 0 { Phase::Ok } else { Phase::Info };
     }
-    pen.write(event, &[]);
+    recorder.write(event, &[]);
     answer.map(|_| ())
 }

@@ -11,8 +11,8 @@ use crate::broker_process::{BrokerProcess, NEMESIS};
 use crate::campaign::{Random, seed};
 use crate::connection::FallibleConnection;
 use crate::load::{Load, LoadShape, Topic};
-use crate::loop_filesystem::Image;
-use crate::recorder::Desk;
+use crate::loop_filesystem::LoopFilesystem;
+use crate::recorder::LedgerDirectory;
 
 const EAGER: &[&str] = &[
     "--set",
@@ -82,10 +82,10 @@ const GUARANTEES: &[TopicGuarantee] = &[
 
 #[test(long, needs_root)]
 fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retention() {
-    let mut image = Image::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let mut image = LoopFilesystem::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
     let (seed, home) = (seed("power-flushed"), tempfile::tempdir().unwrap());
-    let desk = Desk::new(home.path());
-    let mut node = BrokerProcess::new(&image.mount_point().join("data"), EAGER, home.path(), &desk);
+    let ledger_dir = LedgerDirectory::new(home.path());
+    let mut node = BrokerProcess::new(&image.mount_point().join("data"), EAGER, home.path(), &ledger_dir);
     node.start();
     let mut connection = FallibleConnection::to(&node.address()).unwrap();
     let (mut loads, mut first_client) = (Vec::new(), 1);
@@ -94,9 +94,9 @@ fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retentio
         assert_eq!(topic.create(&mut connection, guarantee.configs).unwrap(), 0);
         let ledgers = home.path().join(guarantee.topic);
         std::fs::create_dir(&ledgers).unwrap();
-        let desk = desk.beside(&ledgers);
-        let load = Load::start(&node, &desk, &topic, guarantee.shape, first_client, seed);
-        loads.push((load, topic, desk, ledgers));
+        let ledger_dir = ledger_dir.beside(&ledgers);
+        let load = Load::start(&node, &ledger_dir, &topic, guarantee.shape, first_client, seed);
+        loads.push((load, topic, ledger_dir, ledgers));
         first_client += 100;
     }
     let checked = cuts(&mut node, &mut image, &mut Random(seed));
@@ -104,15 +104,15 @@ fn power_failures_break_no_guarantee_during_flushes_rolls_deletions_and_retentio
     assert!(checked > 0, "no power failure came after a flush");
     let loads: Vec<_> = loads
         .into_iter()
-        .map(|(load, topic, desk, ledgers)| {
+        .map(|(load, topic, ledger_dir, ledgers)| {
             load.stop();
-            (topic, desk, ledgers)
+            (topic, ledger_dir, ledgers)
         })
         .collect();
     let rolled = segments(&image.mount_point().join("data/flushed-0")).len();
     assert!(rolled > 2, "only {rolled} segments: too few rolls for the power failures to hit");
-    for ((topic, desk, ledgers), guarantee) in loads.into_iter().zip(GUARANTEES) {
-        read(&node, &desk, 50_000, &[&topic]);
+    for ((topic, ledger_dir, ledgers), guarantee) in loads.into_iter().zip(GUARANTEES) {
+        read(&node, &ledger_dir, 50_000, &[&topic]);
         // Each topic is judged alone, and each verdict needs the times of the power cuts.
         let nemesis = format!("client-{NEMESIS:05}");
         std::fs::copy(home.path().join(&nemesis), ledgers.join(&nemesis)).unwrap();

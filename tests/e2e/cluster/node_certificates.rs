@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use ::tls::MemberCertificate;
+use ::tls::IssuedNodeCertificate;
 use ::tls::rustls::{ClientConnection, StreamOwned};
 use host::Disk;
 use serde_json::Value;
@@ -68,7 +68,7 @@ fn clients_trust_invited_nodes_like_the_first_one() {
 
 /// Asks `asked` to renew the certificate in the directory of `node`, as that node would. Returns the response as text.
 fn renew(node: &Broker, asked: &Broker) -> String {
-    let own = MemberCertificate::find(&Disk::real(), &node.data_dir().join("tls")).unwrap().unwrap();
+    let own = IssuedNodeCertificate::find(&Disk::real(), &node.data_dir().join("tls")).unwrap().unwrap();
     let request = own.renewal(&["localhost", "127.0.0.1", "::1"].map(str::to_owned)).unwrap();
     let (config, _) = ::tls::client(&own.server_settings(), &Disk::real()).unwrap();
     let connection = ClientConnection::new(config, "127.0.0.1".try_into().unwrap()).unwrap();

@@ -6,7 +6,7 @@ use wire::ApiKey;
 
 use super::mutate::mutate;
 use super::random::Random;
-use super::subject::{SUBJECTS, Subject};
+use super::subject::{MESSAGE_TYPES, MessageType};
 use crate::raw::{Connection, framed, sized};
 
 /// The correlation id of a valid request that a test sends after random ones without a response. If its response comes next, the
@@ -17,7 +17,7 @@ const LONGEST_WAIT_MS: u32 = 3;
 /// The type and the version of a request that a test generates at random.
 #[derive(Clone, Copy)]
 pub struct ApiVersion {
-    pub subject: &'static Subject,
+    pub subject: &'static MessageType,
     pub version: i16,
 }
 
@@ -169,7 +169,7 @@ fn drain(connection: &mut Connection) -> BurstEnd {
 
 fn check_answer(shot: &FuzzRequest, frame: &[u8]) {
     let (key, version, _) = shot.head().expect("a request with a response must have a header");
-    let response = SUBJECTS.iter().find(|subject| subject.key == key && subject.name.ends_with("Response"));
+    let response = MESSAGE_TYPES.iter().find(|subject| subject.key == key && subject.name.ends_with("Response"));
     let response = response.unwrap_or_else(|| panic!("the broker responded to API {key:?}, which it does not support"));
     // The broker responds in version 0 to an unknown version of ApiVersions (KIP-511). The response header of ApiVersions never
     // has tagged fields.

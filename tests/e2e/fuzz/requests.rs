@@ -8,8 +8,8 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 
 use super::burst::{ApiVersion, BurstEnd, FuzzRequest, send_burst};
 use super::mutate::{Case, Run};
-use super::random::{LONG, Random, Words};
-use super::subject::SUBJECTS;
+use super::random::{LONG, Random, ValuePool};
+use super::subject::MESSAGE_TYPES;
 use super::{CASES_PER_BROKER, FuzzFixture};
 use crate::batch::{self, Identity, Record};
 use crate::calls::topic_name;
@@ -67,7 +67,7 @@ fn all_targets(broker: &Broker) -> Vec<ApiVersion> {
     let served = Connection::open(broker).api_versions();
     let served = served.into_iter().filter(|(key, ..)| !BETWEEN_NODES.contains(key));
     let targets = served.flat_map(|(key, min, max)| {
-        let request = SUBJECTS.iter().find(|subject| subject.key.0 == key && subject.name.ends_with("Request"));
+        let request = MESSAGE_TYPES.iter().find(|subject| subject.key.0 == key && subject.name.ends_with("Request"));
         let subject = request.unwrap_or_else(|| panic!("API {key} has no row in subject.rs"));
         (min..=max).map(move |version| ApiVersion { subject, version })
     });
@@ -91,7 +91,7 @@ fn shots(case: &mut Case, random: &mut Random, targets: &[ApiVersion], target: A
 
 /// Returns strings, ids and records for random requests that have a meaning for the broker, such as the names of existing topics.
 /// The memory is never freed, because the generator needs `'static` data and the test starts few brokers.
-fn words(broker: &Broker) -> &'static Words {
+fn words(broker: &Broker) -> &'static ValuePool {
     let mut connection = Connection::open(broker);
     let ids = TOPICS.map(|topic| {
         connection.create_topic(topic, 2);
@@ -107,5 +107,5 @@ fn words(broker: &Broker) -> &'static Words {
     let names = ["", ".", "__cluster_metadata", "Bücher", LONG, "1", "user", "client-id", "SCRAM-SHA-256", "*"];
     let configs = ["cleanup.policy", "compact", "delete", "compression.type", "zstd", "retention.ms", "-1", "42"];
     let strings = [&TOPICS[..], &TOPICS, &TOPICS, &names, &configs].concat();
-    Box::leak(Box::new(Words { strings, ids: ids.into(), records }))
+    Box::leak(Box::new(ValuePool { strings, ids: ids.into(), records }))
 }

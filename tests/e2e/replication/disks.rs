@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use rustix::fs::{FallocateFlags, fallocate};
 
-use crate::image::Image;
+use crate::image::LoopFilesystem;
 
 const DISK_BYTES: u64 = 512 << 20;
 
 /// The disks of one machine, each a filesystem with a log directory. The first one has the cluster metadata, too.
 pub struct Disks {
-    images: [Image; 2],
+    images: [LoopFilesystem; 2],
     /// `true` for each disk that needs a reboot of the machine to work again.
     is_broken: [bool; 2],
 }
@@ -22,7 +22,10 @@ pub struct Ballast(PathBuf);
 impl Disks {
     /// Mounts two empty disks. The error is the reason why this machine can't do that.
     pub fn mount() -> Result<Disks, String> {
-        Ok(Disks { images: [Image::mount(DISK_BYTES)?, Image::mount(DISK_BYTES)?], is_broken: [false; 2] })
+        Ok(Disks {
+            images: [LoopFilesystem::mount(DISK_BYTES)?, LoopFilesystem::mount(DISK_BYTES)?],
+            is_broken: [false; 2],
+        })
     }
 
     /// Returns the path of a disk, 0 or 1.

@@ -31,7 +31,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cli::json_lines;
-use crate::harness::{Broker, PATIENCE, Place, ottla_binary};
+use crate::harness::{Broker, PATIENCE, BrokerPlacement, ottla_binary};
 use crate::security::sasl::{ADMIN, ADMIN_PASSWORD, password_file};
 use crate::tools::{output_of, run};
 
@@ -60,11 +60,11 @@ struct Cluster {
 impl Cluster {
     /// Starts three nodes with more `options`.
     fn start(access: ListenerSecurity, options: &[&str]) -> Cluster {
-        Cluster::start_at(access, |_| (Place::default(), options.iter().map(|&option| option.to_owned()).collect()))
+        Cluster::start_at(access, |_| (BrokerPlacement::default(), options.iter().map(|&option| option.to_owned()).collect()))
     }
 
     /// Starts three nodes and writes the first records. `place` returns the place of the node with an id, and more options for it.
-    fn start_at(access: ListenerSecurity, place: impl Fn(i32) -> (Place, Vec<String>)) -> Cluster {
+    fn start_at(access: ListenerSecurity, place: impl Fn(i32) -> (BrokerPlacement, Vec<String>)) -> Cluster {
         let mut cluster = Cluster::empty(access);
         for (place, options) in (1..=3).map(place) {
             cluster.join_at(place, options);
@@ -92,11 +92,11 @@ impl Cluster {
 
     /// Starts another node, and returns its id.
     fn join(&mut self) -> i32 {
-        self.join_at(Place::default(), Vec::new());
+        self.join_at(BrokerPlacement::default(), Vec::new());
         self.nodes.len() as i32
     }
 
-    fn join_at(&mut self, place: Place, mut options: Vec<String>) {
+    fn join_at(&mut self, place: BrokerPlacement, mut options: Vec<String>) {
         let secret = |name: &str| self.secrets.path().join(name).display().to_string();
         options.extend(self.nodes.first().iter().flat_map(|first| ["--join", first.bootstrap()]).map(str::to_owned));
         if self.access == ListenerSecurity::Secure {

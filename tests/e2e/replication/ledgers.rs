@@ -4,11 +4,11 @@ use verdict::event::value_of;
 use verdict::{Entry, Event, Kind, Phase, flags};
 
 use crate::batch::{self, crc32c};
-use crate::pen::Pen;
+use crate::recorder::Recorder;
 
 /// The ledger of a producer. Its records are texts with the partition and with a number that no other record has.
 pub struct WriterLedger {
-    pen: Pen,
+    recorder: Recorder,
     written: u64,
 }
 
@@ -20,49 +20,49 @@ pub struct SentRecord {
 }
 
 impl WriterLedger {
-    pub fn new(pen: Pen) -> WriterLedger {
-        WriterLedger { pen, written: 0 }
+    pub fn new(recorder: Recorder) -> WriterLedger {
+        WriterLedger { recorder, written: 0 }
     }
 
     /// Returns a new record for a partition, and notes that the producer begins to send it.
     pub fn begin(&mut self, partition: i32) -> SentRecord {
-        let value = value_of(self.pen.client(), self.written);
+        let value = value_of(self.recorder.client(), self.written);
         self.written += 1;
         let text = format!("{partition} {value} {}", "x".repeat((value % 200) as usize));
-        let mut event = self.pen.event(Kind::Send, Phase::Invoke, partition as u32, 0);
+        let mut event = self.recorder.event(Kind::Send, Phase::Invoke, partition as u32, 0);
         (event.value, event.count, event.flags) = (value, 1, flags::ACKS_ALL);
         // The producers are idempotent, so their records must be stored in the order in which they were sent.
-        (event.aux, event.producer_epoch, event.sequence) = (i64::from(self.pen.client()), 0, self.written as i32);
-        self.pen.write(event, &[entry(0, text.as_bytes())]);
+        (event.aux, event.producer_epoch, event.sequence) = (i64::from(self.recorder.client()), 0, self.written as i32);
+        self.recorder.write(event, &[entry(0, text.as_bytes())]);
         SentRecord { event, partition, text }
     }
 
     /// Notes that a record is acknowledged. `offset` is `None` if the client doesn't report it.
     pub fn acknowledged(&mut self, record: &SentRecord, offset: Option<i64>) {
-        self.pen.write(Event { phase: Phase::Ok, offset: offset.unwrap_or(-1), ..record.event }, &[]);
+        self.recorder.write(Event { phase: Phase::Ok, offset: offset.unwrap_or(-1), ..record.event }, &[]);
     }
 }
 
 /// The ledger of a consumer that reads each partition from its start.
 pub struct ReaderLedger {
-    pen: Pen,
+    recorder: Recorder,
     /// The offset that the consumer must read next, for each partition.
     next: Vec<i64>,
 }
 
 impl ReaderLedger {
-    pub fn new(pen: Pen, partitions: i32) -> ReaderLedger {
-        ReaderLedger { pen, next: vec![0; partitions as usize] }
+    pub fn new(recorder: Recorder, partitions: i32) -> ReaderLedger {
+        ReaderLedger { recorder, next: vec![0; partitions as usize] }
     }
 
     /// Notes that the consumer has read a record.
     pub fn read(&mut self, partition: i32, offset: i64, value: &[u8]) {
         let next = &mut self.next[partition as usize];
-        let mut event = self.pen.event(Kind::Poll, Phase::Invoke, partition as u32, 0);
+        let mut event = self.recorder.event(Kind::Poll, Phase::Invoke, partition as u32, 0);
         event.offset = *next;
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         (event.phase, event.count) = (Phase::Ok, 1);
-        self.pen.write(event, &[entry(offset, value)]);
+        self.recorder.write(event, &[entry(offset, value)]);
         *next = offset + 1;
     }
 
@@ -73,14 +73,14 @@ impl ReaderLedger {
 }
 
 /// Notes the whole content of a partition at the end of a test. `batches` are uncompressed.
-pub fn note_content(pen: &mut Pen, partition: i32, batches: &[u8]) {
+pub fn note_content(recorder: &mut Recorder, partition: i32, batches: &[u8]) {
     let records = batch::split(batches).into_iter().flat_map(batch::decode);
     let entries: Vec<Entry> =
         records.map(|(offset, record)| entry(offset, record.value.as_deref().unwrap_or_default())).collect();
-    let mut event = pen.event(Kind::FinalRead, Phase::Ok, partition as u32, 0);
+    let mut event = recorder.event(Kind::FinalRead, Phase::Ok, partition as u32, 0);
     (event.offset, event.aux) = (0, entries.last().map_or(0, |last| last.offset + 1));
     event.count = u32::try_from(entries.len()).unwrap();
-    pen.write(event, &entries);
+    recorder.write(event, &entries);
 }
 
 /// Describes a record by its text. A record that no test has written gets a number that no test uses.

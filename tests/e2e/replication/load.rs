@@ -26,8 +26,8 @@ use crate::foreign_clients::ownership::{self, ClientQuirks};
 use crate::foreign_clients::session::Session;
 use crate::groups::find_coordinator;
 use crate::harness::PATIENCE;
-use crate::pen::Desk;
 use crate::raw::{Connection, error_name};
+use crate::recorder::LedgerDirectory;
 
 /// The number of partitions of the topic, so that each of three nodes leads two.
 const PARTITIONS: i32 = 6;
@@ -58,7 +58,7 @@ pub struct Load {
     finished: Receiver<usize>,
     reader: Option<JoinHandle<()>>,
     group: Option<(Group, MemberKind, Vec<Member>)>,
-    desk: Desk,
+    ledger_dir: LedgerDirectory,
     ledgers: TempDir,
 }
 
@@ -70,13 +70,13 @@ impl Load {
         let (is_over, longest_wait_ms, ends) = Default::default();
         let shared = Arc::new(LoadState { addresses: nodes.addresses(), topic, is_over, longest_wait_ms, ends });
         let ledgers = tempfile::tempdir().unwrap();
-        let desk = Desk::new(ledgers.path());
+        let ledger_dir = LedgerDirectory::new(ledgers.path());
         let (sender, finished) = mpsc::channel();
         foreign.iter().for_each(|client| client.require());
         members.client.require();
         let writers = std::iter::once(None).chain(foreign.iter().map(Some));
         let writer = |(number, client): (usize, Option<&Client>)| {
-            let ledger = WriterLedger::new(desk.pen(number as u16 + 1));
+            let ledger = WriterLedger::new(ledger_dir.recorder(number as u16 + 1));
             let (shared, sender, client) = (Arc::clone(&shared), sender.clone(), client.copied());
             thread::spawn(move || {
                 let begun = Cell::new(None);
@@ -96,11 +96,11 @@ impl Load {
         };
         let writers = writers.enumerate().map(writer).collect();
         let reader = thread::spawn({
-            let (shared, ledger) = (Arc::clone(&shared), ReaderLedger::new(desk.pen(1000), PARTITIONS));
+            let (shared, ledger) = (Arc::clone(&shared), ReaderLedger::new(ledger_dir.recorder(1000), PARTITIONS));
             move || read(&shared, ledger)
         });
         let group = Some(start_group(nodes, &shared.topic, members));
-        Load { shared, writers, finished, reader: Some(reader), group, desk, ledgers }
+        Load { shared, writers, finished, reader: Some(reader), group, ledger_dir, ledgers }
     }
 
     /// Returns the name of the topic that the clients write to.
@@ -145,14 +145,14 @@ impl Load {
             writer.join().expect("a producer failed");
         }
         nodes.until_in_sync(self.topic());
-        let mut pen = self.desk.pen(2000);
+        let mut recorder = self.ledger_dir.recorder(2000);
         let ends = (0..PARTITIONS).map(|partition| {
             let content = content(nodes, self.topic(), partition);
-            note_content(&mut pen, partition, &content);
+            note_content(&mut recorder, partition, &content);
             crate::batch::split(&content).last().map_or(0, |last| crate::batch::next_offset(last))
         });
         let ends: Vec<i64> = ends.collect();
-        drop(pen);
+        drop(recorder);
         self.shared.ends.set(ends.clone()).expect("the load ends once");
         self.reader.take().expect("the load ends once").join().expect("the consumer failed");
         if let Some((group, kind, members)) = self.group.take() {

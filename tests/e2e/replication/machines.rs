@@ -9,7 +9,7 @@ use super::disks::Disks;
 use super::network::{Network, address};
 use super::{Nodes, SETTINGS};
 use crate::foreign_clients::session::java;
-use crate::harness::{Broker, Place};
+use crate::harness::{Broker, BrokerPlacement};
 use crate::mixed_cluster::kafka_node::run_tool;
 
 /// The number of nodes that are controllers, too.
@@ -39,7 +39,7 @@ impl<'n> Machines<'n> {
         let disks = disks.unwrap_or_else(|reason| testkit::cannot_run(reason));
         let place = |id: i32| {
             let disks = &disks[id as usize - 1];
-            Place {
+            BrokerPlacement {
                 log_dirs: [0, 1].map(|disk| disks.path(disk).join("data")).into(),
                 network: Some(network.process(id)),
             }
@@ -77,7 +77,7 @@ impl<'n> Machines<'n> {
 }
 
 /// Starts `count` nodes of Apache Kafka with the settings of [`Nodes`].
-fn start_kafka(count: i32, place: impl Fn(i32) -> Place) -> Nodes {
+fn start_kafka(count: i32, place: impl Fn(i32) -> BrokerPlacement) -> Nodes {
     let node = |id: i32| {
         let (place, home) = (place(id), tempfile::tempdir().unwrap());
         let file = home.path().join("server.properties");

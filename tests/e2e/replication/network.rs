@@ -69,7 +69,7 @@ impl Network {
         Network { nodes: (1..=count).map(join).collect() }
     }
 
-    /// Returns the id of a process in the network namespace of a node, as [`Place`](crate::harness::Place) needs it.
+    /// Returns the id of a process in the network namespace of a node, as [`BrokerPlacement`](crate::harness::BrokerPlacement) needs it.
     pub fn process(&self, id: i32) -> u32 {
         self.nodes[id as usize - 1].id()
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{Nodes, signal};
 use crate::batch::{self, Identity, Record};
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, Place, ottla_binary};
+use crate::harness::{Broker, BrokerPlacement, ottla_binary};
 use crate::operations::http::{address_in, get};
 use crate::raw::Connection;
 use crate::tools::output_of;
@@ -66,7 +66,7 @@ fn nodes_keep_their_records_when_one_controller_continues_alone() {
 /// A node that the others can't hear isn't told that it is fenced. Its load balancer must learn it anyway.
 #[test]
 fn a_node_that_no_controller_hears_is_not_ready() {
-    let metrics = |_| (Place::default(), vec!["--metrics".to_owned(), "127.0.0.1:0".to_owned()]);
+    let metrics = |_| (BrokerPlacement::default(), vec!["--metrics".to_owned(), "127.0.0.1:0".to_owned()]);
     let nodes = Nodes::start_at(3, metrics);
     let address = address_in(&nodes.node(3).stderr()).expect("the node logs the address");
     let ready = || get(&address, "/ready");

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::Nodes;
-use crate::harness::Place;
+use crate::harness::BrokerPlacement;
 use crate::operations::http::{address_in, scrape};
 use crate::tools::{output_of, require};
 
@@ -14,7 +14,7 @@ fn librdkafka_reads_from_the_follower_in_its_rack() {
     require("kcat", &["-V"]);
     let nodes = Nodes::start_at(3, |id| {
         let options = ["--metrics", "127.0.0.1:0", "--set", SELECTOR, "--set", &format!("broker.rack=rack-{id}")];
-        (Place::default(), options.map(str::to_owned).into())
+        (BrokerPlacement::default(), options.map(str::to_owned).into())
     });
     let topic = nodes.create("near", &["--partitions", "1"]);
     let lines: String = (0..100).map(|line| format!("{line}\n")).collect();

@@ -30,7 +30,7 @@ pub struct Broker {
     ready_line: String,
     options: Vec<String>,
     process: Option<Child>,
-    place: Place,
+    place: BrokerPlacement,
     home: TempDir,
     data: PathBuf,
     /// The command line of another program than `ottla`, such as Apache Kafka; `None` for the binary under test.
@@ -39,7 +39,7 @@ pub struct Broker {
 
 /// The place where a broker runs, for tests that break its disk or its network. By default it has those of the test.
 #[derive(Default)]
-pub struct Place {
+pub struct BrokerPlacement {
     /// The log directories; empty for one in the broker's home.
     pub log_dirs: Vec<PathBuf>,
     /// The id of a process whose network namespace the broker uses.
@@ -62,7 +62,7 @@ impl Broker {
 
     /// Uses the broker that runs at the address `bootstrap` already, which may be one of Apache Kafka.
     pub fn at(bootstrap: String) -> Broker {
-        let mut broker = Broker::stopped(home(), Place::default(), Vec::new());
+        let mut broker = Broker::stopped(home(), BrokerPlacement::default(), Vec::new());
         broker.bootstrap = bootstrap;
         broker
     }
@@ -76,7 +76,7 @@ impl Broker {
 
     /// Uses another program than `ottla`, such as Apache Kafka, at `place`. It serves clients at the address `bootstrap`, and `home` has its
     /// files. [`Broker::start_again`] starts it with `command`.
-    pub fn of_program(command: &Command, bootstrap: String, home: TempDir, place: Place) -> Broker {
+    pub fn of_program(command: &Command, bootstrap: String, home: TempDir, place: BrokerPlacement) -> Broker {
         let words = std::iter::once(command.get_program()).chain(command.get_args());
         let mut broker = Broker::stopped(home, place, Vec::new());
         (broker.bootstrap, broker.other_program) = (bootstrap, Some(words.map(OsStr::to_owned).collect()));
@@ -91,7 +91,7 @@ impl Broker {
     }
 
     /// Starts a broker like [`Broker::own`] at another place.
-    pub fn own_at(place: Place, options: &[&str]) -> Broker {
+    pub fn own_at(place: BrokerPlacement, options: &[&str]) -> Broker {
         require_own_broker();
         Broker::launch_in(home(), place, options.iter().map(|&option| option.to_owned()).collect())
     }
@@ -102,7 +102,7 @@ impl Broker {
         let home = home();
         let dirs = names.iter().flat_map(|name| ["--data".to_owned(), home.path().join(name).display().to_string()]);
         let options = dirs.chain(options.iter().map(|&option| option.to_owned())).collect();
-        Broker::launch_in(home, Place::default(), options)
+        Broker::launch_in(home, BrokerPlacement::default(), options)
     }
 
     /// Starts the `ottla` binary on `data`, the data directory of another broker that has stopped, and at its address.
@@ -114,16 +114,16 @@ impl Broker {
     }
 
     fn launch(options: &[&str]) -> Broker {
-        Broker::launch_in(home(), Place::default(), options.iter().map(|&option| option.to_owned()).collect())
+        Broker::launch_in(home(), BrokerPlacement::default(), options.iter().map(|&option| option.to_owned()).collect())
     }
 
-    fn launch_in(home: TempDir, place: Place, options: Vec<String>) -> Broker {
+    fn launch_in(home: TempDir, place: BrokerPlacement, options: Vec<String>) -> Broker {
         let mut broker = Broker::stopped(home, place, options);
         broker.start_again();
         broker
     }
 
-    fn stopped(home: TempDir, place: Place, options: Vec<String>) -> Broker {
+    fn stopped(home: TempDir, place: BrokerPlacement, options: Vec<String>) -> Broker {
         let data = place.log_dirs.first().cloned().unwrap_or_else(|| home.path().join("data"));
         let (bootstrap, ready_line) = Default::default();
         Broker { bootstrap, ready_line, options, process: None, place, home, data, other_program: None }

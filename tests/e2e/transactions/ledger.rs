@@ -7,8 +7,8 @@ use verdict::{Entry, Event, Kind, MARKER, Phase, flags};
 
 use super::read_committed::is_marker;
 use crate::batch;
-use crate::pen::Pen;
 use crate::random::Random;
+use crate::recorder::Recorder;
 use crate::replication::ledgers::entry;
 
 /// The number that the first output partition has in ledgers. The inputs are numbered from 0 on.
@@ -23,7 +23,7 @@ pub struct Output {
 
 /// The ledger of a client that reads inputs and writes an output for each, in transactions.
 pub struct TransactionLedger {
-    pen: Pen,
+    recorder: Recorder,
     partitions: i32,
     random: Random,
     written: u64,
@@ -32,8 +32,8 @@ pub struct TransactionLedger {
 
 impl TransactionLedger {
     /// Creates the ledger of a client that writes to as many partitions as `partitions` says.
-    pub fn new(pen: Pen, partitions: i32, seed: u64) -> TransactionLedger {
-        TransactionLedger { pen, partitions, random: Random(seed), written: 0, begun: 0 }
+    pub fn new(recorder: Recorder, partitions: i32, seed: u64) -> TransactionLedger {
+        TransactionLedger { recorder, partitions, random: Random(seed), written: 0, begun: 0 }
     }
 
     /// Notes that the client begins a transaction that processes `inputs`, each with its partition and offset. Returns a record to write
@@ -47,7 +47,7 @@ impl TransactionLedger {
         }
         for (partition, (from, to)) in &ranges {
             let mut event = Event::new(Kind::TransactionOffsets, Phase::Invoke);
-            (event.partition, event.value) = (*partition as u32, u64::from(self.pen.client()));
+            (event.partition, event.value) = (*partition as u32, u64::from(self.recorder.client()));
             (event.aux, event.offset) = (*from, *to);
             self.note(event);
         }
@@ -58,14 +58,14 @@ impl TransactionLedger {
     fn output(&mut self) -> Output {
         let partition = self.random.below(self.partitions as u64) as i32;
         let number = OUTPUTS + partition as u32;
-        let value = value_of(self.pen.client(), self.written);
+        let value = value_of(self.recorder.client(), self.written);
         self.written += 1;
         let text = format!("{number} {value} {}", "x".repeat((value % 200) as usize));
-        let mut event = self.pen.event(Kind::Send, Phase::Invoke, number, 0);
+        let mut event = self.recorder.event(Kind::Send, Phase::Invoke, number, 0);
         (event.value, event.count, event.flags) = (value, 1, flags::ACKS_ALL);
         // Each transaction stands alone: records of an aborted one may be missing.
-        (event.aux, event.producer_epoch) = (i64::from(self.pen.client()) << 32 | self.begun, 0);
-        self.pen.write(event, &[entry(0, text.as_bytes())]);
+        (event.aux, event.producer_epoch) = (i64::from(self.recorder.client()) << 32 | self.begun, 0);
+        self.recorder.write(event, &[entry(0, text.as_bytes())]);
         Output { event, partition, text }
     }
 
@@ -88,7 +88,7 @@ impl TransactionLedger {
     }
 
     fn note(&mut self, event: Event) {
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
     }
 }
 
@@ -98,23 +98,23 @@ fn kind(commits: bool) -> Kind {
 
 /// The ledger of a consumer of committed records, which reads all output partitions from their start.
 pub struct CommittedLedger {
-    pen: Pen,
+    recorder: Recorder,
     next: Vec<i64>,
 }
 
 impl CommittedLedger {
-    pub fn new(pen: Pen, partitions: i32) -> CommittedLedger {
-        CommittedLedger { pen, next: vec![0; partitions as usize] }
+    pub fn new(recorder: Recorder, partitions: i32) -> CommittedLedger {
+        CommittedLedger { recorder, next: vec![0; partitions as usize] }
     }
 
     /// Notes that the consumer has read a record.
     pub fn read(&mut self, partition: i32, offset: i64, value: &[u8]) {
         let next = &mut self.next[partition as usize];
-        let mut event = self.pen.event(Kind::Poll, Phase::Invoke, OUTPUTS + partition as u32, 0);
+        let mut event = self.recorder.event(Kind::Poll, Phase::Invoke, OUTPUTS + partition as u32, 0);
         (event.offset, event.flags) = (*next, flags::READ_COMMITTED);
-        self.pen.write(event, &[]);
+        self.recorder.write(event, &[]);
         (event.phase, event.count) = (Phase::Ok, 1);
-        self.pen.write(event, &[entry(offset, value)]);
+        self.recorder.write(event, &[entry(offset, value)]);
         *next = offset + 1;
     }
 
@@ -125,7 +125,7 @@ impl CommittedLedger {
 }
 
 /// Notes all records and markers of an output partition at the end of a test.
-pub fn note_all(pen: &mut Pen, partition: i32, batches: &[u8]) {
+pub fn note_all(recorder: &mut Recorder, partition: i32, batches: &[u8]) {
     let mut entries = Vec::new();
     for batch in batch::split(batches) {
         if is_marker(batch) {
@@ -137,27 +137,27 @@ pub fn note_all(pen: &mut Pen, partition: i32, batches: &[u8]) {
         }
     }
     let end = entries.last().map_or(0, |last| last.offset + 1);
-    note_final(pen, partition, end, 0, &entries);
+    note_final(recorder, partition, end, 0, &entries);
 }
 
 /// Notes the committed records of an output partition at the end of a test, and the last stable offset. Returns the offset after the last
 /// record.
-pub fn note_committed(pen: &mut Pen, partition: i32, stable: i64, records: &[(i64, batch::Record)]) -> i64 {
+pub fn note_committed(recorder: &mut Recorder, partition: i32, stable: i64, records: &[(i64, batch::Record)]) -> i64 {
     let record = |(offset, record): &(i64, batch::Record)| entry(*offset, record.value.as_deref().unwrap_or_default());
     let entries: Vec<Entry> = records.iter().map(record).collect();
-    note_final(pen, partition, stable, flags::READ_COMMITTED, &entries);
+    note_final(recorder, partition, stable, flags::READ_COMMITTED, &entries);
     entries.last().map_or(0, |last| last.offset + 1)
 }
 
-fn note_final(pen: &mut Pen, partition: i32, end: i64, flags: u8, entries: &[Entry]) {
-    let mut event = pen.event(Kind::FinalRead, Phase::Ok, OUTPUTS + partition as u32, 0);
+fn note_final(recorder: &mut Recorder, partition: i32, end: i64, flags: u8, entries: &[Entry]) {
+    let mut event = recorder.event(Kind::FinalRead, Phase::Ok, OUTPUTS + partition as u32, 0);
     (event.offset, event.aux, event.flags, event.count) = (0, end, flags, entries.len() as u32);
-    pen.write(event, entries);
+    recorder.write(event, entries);
 }
 
 /// Notes the committed offset of a client's group for an input partition at the end of a test.
-pub fn note_offset(pen: &mut Pen, client: u16, partition: i32, offset: i64) {
-    let mut event = pen.event(Kind::CommittedOffset, Phase::Ok, partition as u32, 0);
+pub fn note_offset(recorder: &mut Recorder, client: u16, partition: i32, offset: i64) {
+    let mut event = recorder.event(Kind::CommittedOffset, Phase::Ok, partition as u32, 0);
     (event.value, event.offset) = (u64::from(client), offset);
-    pen.write(event, &[]);
+    recorder.write(event, &[]);
 }

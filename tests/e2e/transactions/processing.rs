@@ -26,8 +26,8 @@ use super::read_committed;
 use crate::campaign::expect_valid;
 use crate::client_library::{block_on, connect};
 use crate::harness::{PATIENCE, lines_of};
-use crate::pen::{Desk, Pen};
 use crate::raw::Connection;
+use crate::recorder::{LedgerDirectory, Recorder};
 use crate::replication::Nodes;
 use crate::replication::ledgers::{WriterLedger, note_content};
 use crate::tools::{python, require};
@@ -78,9 +78,9 @@ pub struct Load {
     feeder: Option<JoinHandle<()>>,
     processors: Vec<JoinHandle<()>>,
     reader: Option<JoinHandle<()>>,
-    desk: Desk,
+    ledger_dir: LedgerDirectory,
     /// The ledger of the test itself, with the kills.
-    kills: Pen,
+    kills: Recorder,
     ledgers: TempDir,
 }
 
@@ -103,14 +103,18 @@ impl Load {
             librdkafka: Mutex::default(),
         });
         let ledgers = tempfile::tempdir().unwrap();
-        let desk = Desk::new(ledgers.path());
+        let ledger_dir = LedgerDirectory::new(ledgers.path());
         let run = |work: Box<dyn FnOnce(&LoadState) + Send>| {
             let shared = Arc::clone(&shared);
             thread::spawn(move || work(&shared))
         };
-        let (fed, read) = (WriterLedger::new(desk.pen(1)), CommittedLedger::new(desk.pen(2), OUTPUT_PARTITIONS));
-        let ledger =
-            |at: usize| TransactionLedger::new(desk.pen(PROCESSORS[at].1), OUTPUT_PARTITIONS, seed + at as u64);
+        let (fed, read) = (
+            WriterLedger::new(ledger_dir.recorder(1)),
+            CommittedLedger::new(ledger_dir.recorder(2), OUTPUT_PARTITIONS),
+        );
+        let ledger = |at: usize| {
+            TransactionLedger::new(ledger_dir.recorder(PROCESSORS[at].1), OUTPUT_PARTITIONS, seed + at as u64)
+        };
         let (first, second) = (ledger(0), ledger(1));
         let feeder = run(Box::new(|shared| feed(shared, fed)));
         let processors = vec![
@@ -118,8 +122,8 @@ impl Load {
             run(Box::new(|shared| process_with_librdkafka(shared, second))),
         ];
         let reader = run(Box::new(|shared| read_committed(shared, read)));
-        let kills = desk.pen(3);
-        Load { shared, feeder: Some(feeder), processors, reader: Some(reader), desk, kills, ledgers }
+        let kills = ledger_dir.recorder(3);
+        Load { shared, feeder: Some(feeder), processors, reader: Some(reader), ledger_dir, kills, ledgers }
     }
 
     /// Returns the name of the topic that the transactions write to.
@@ -158,27 +162,28 @@ impl Load {
     pub fn end(mut self, nodes: &Nodes, name: &str) -> u64 {
         self.shared.is_fed.store(true, Relaxed);
         self.feeder.take().expect("the load ends once").join().expect("the feeder failed");
-        let mut pen = self.desk.pen(2000);
+        let mut recorder = self.ledger_dir.recorder(2000);
         let ends: Vec<i64> = (0..INPUT_PARTITIONS)
             .map(|partition| {
                 let content = leader(nodes, &self.shared.inputs, partition).fetch_all(&self.shared.inputs, partition);
-                note_content(&mut pen, partition, &content);
+                note_content(&mut recorder, partition, &content);
                 crate::batch::split(&content).last().map_or(0, |last| crate::batch::next_offset(last))
             })
             .collect();
         for (group, client) in PROCESSORS {
             let offsets = self.until_processed(nodes, group, &ends);
-            (0..).zip(offsets).for_each(|(partition, offset)| note_offset(&mut pen, client, partition, offset));
+            (0..).zip(offsets).for_each(|(partition, offset)| note_offset(&mut recorder, client, partition, offset));
         }
         self.shared.is_done.store(true, Relaxed);
         for processor in self.processors.drain(..) {
             processor.join().expect("a processor failed");
         }
-        let outputs = (0..OUTPUT_PARTITIONS).map(|partition| note_outputs(&mut pen, nodes, self.outputs(), partition));
+        let outputs =
+            (0..OUTPUT_PARTITIONS).map(|partition| note_outputs(&mut recorder, nodes, self.outputs(), partition));
         let outputs = outputs.collect();
         self.shared.ends.set(outputs).expect("the load ends once");
         self.reader.take().expect("the load ends once").join().expect("the consumer failed");
-        drop(pen);
+        drop(recorder);
         self.kills.sync();
         expect_valid(name, self.ledgers.path(), &Options::default()).counts.committed
     }
@@ -260,14 +265,14 @@ fn leader(nodes: &Nodes, topic: &str, partition: i32) -> Connection {
 }
 
 /// Notes what an output partition has at the end, once no transaction is open. Returns the end of the committed records.
-fn note_outputs(pen: &mut Pen, nodes: &Nodes, topic: &str, partition: i32) -> i64 {
+fn note_outputs(recorder: &mut Recorder, nodes: &Nodes, topic: &str, partition: i32) -> i64 {
     let mut connection = leader(nodes, topic, partition);
     testkit::wait_for_ok(|| {
         let (end, stable) = read_committed::ends(&mut connection, topic, partition, 0);
         if stable == end {
-            note_all(pen, partition, &connection.fetch_all(topic, partition));
+            note_all(recorder, partition, &connection.fetch_all(topic, partition));
             let records = read_committed::records(&mut connection, topic, partition, 0);
-            return Ok(note_committed(pen, partition, stable, &records));
+            return Ok(note_committed(recorder, partition, stable, &records));
         }
         Err(format!("a transaction holds back {topic}-{partition} at {stable} of {end}"))
     })

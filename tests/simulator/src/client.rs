@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::PartitionKey;
-use controller::{Answer, Refused, Request as ControllerRequest};
+use controller::{Answer, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::decide::{
     AllocateProducerIds, CreateTopics, DeleteTopics, NewTopic, TopicDefaults, TopicSelector, UnregisterBroker,
@@ -163,7 +163,7 @@ impl Client {
                     RecordContent::Keyed(_) => {}
                 }
             }
-            (_, Response::Controller(Err(Refused::NotController))) => self.target = self.target % 3 + 1,
+            (_, Response::Controller(Err(RequestError::NotController))) => self.target = self.target % 3 + 1,
             (pending, Response::Controller(Ok(Answer::Change(reply)))) => self.confirm(&pending, reply)?,
             _ => {}
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use config::TopicConfig;
 use metadata::Topic;
-use storage::CompactionRules;
+use storage::CompactionSettings;
 
 use crate::protocol_rules;
 use crate::protocol_rules::ProtocolRule;
@@ -39,7 +39,7 @@ pub(crate) fn topic_config(topic: &Topic) -> TopicConfig {
     TopicConfig {
         segment_bytes: if compacts { 600 } else { 2_000 },
         cleanup,
-        compaction: CompactionRules { delete_retention_ms: DELETE_RETENTION_MS, ..defaults.compaction },
+        compaction: CompactionSettings { delete_retention_ms: DELETE_RETENTION_MS, ..defaults.compaction },
         min_dirty_ratio: 0.0,
         segment_index_bytes: 1_000,
         min_insync_replicas,

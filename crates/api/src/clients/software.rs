@@ -15,7 +15,7 @@
 //! | `kafka-python` | kafka-python since 2.1 | `DefaultRecordBatchBuilder.append` keeps the largest |
 //! | `ottla-rust` | Ottla's own client | `BatchBuilder::append` keeps the largest |
 //!
-//! librdkafka writes 0 for a batch whose timestamps are all before 1970; [`record::Rules::must_open`] never relies on 0.
+//! librdkafka writes 0 for a batch whose timestamps are all before 1970; [`record::ProduceRules::must_decompress`] never relies on 0.
 //!
 //! Wrong are kafkajs, which ignores the timestamps that it sets itself, and kafka-go's `WriteCompressedMessages`, which takes
 //! the last.

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use access::{Operation, Resource};
-use coordinator::{Client, Response};
+use coordinator::{ClientIdentity, Response};
 use coordinator_runtime::shards::{HostedShard, PendingCommit, PendingResponse, StepOutcome};
 use metrics::requests;
 use net::Outbox;
@@ -32,7 +32,7 @@ use security::authorization::ClientAuthorization;
 use tokio::time::Instant;
 use wire::{ApiKey, ErrorCode};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 use crate::node::random_id;
 
 /// Returns the shard that coordinates the group, which must have a name. Only offsets may be committed without one.
@@ -85,8 +85,8 @@ pub fn query_each<'n, T>(
 }
 
 /// Returns the client's id and address, as the coordinator stores them with a member. `may_describe` is from [`may_describe()`].
-pub fn client<'c>(call: &'c Call<'_>, may_describe: &'c dyn Fn(&str) -> bool) -> Client<'c> {
-    Client { id: call.client_id, host: &call.connection.host, may_describe }
+pub fn client<'c>(call: &'c Call<'_>, may_describe: &'c dyn Fn(&str) -> bool) -> ClientIdentity<'c> {
+    ClientIdentity { id: call.client_id, host: &call.connection.host, may_describe }
 }
 
 /// Returns a test of whether the client may describe a topic.
@@ -106,21 +106,21 @@ pub fn respond<T: 'static>(
     outbox: &mut Outbox,
     ran: Result<StepOutcome<T>, ErrorCode>,
     write: impl FnOnce(&Responder, Result<T, ErrorCode>, &mut Outbox) + 'static,
-) -> Handled {
+) -> HandlerResult {
     let responder = call.responder();
     let (value, commit) = match ran {
         Ok(StepOutcome { value, commit: None }) => {
             write(&responder, Ok(value), outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
         Err(error) => {
             write(&responder, Err(error), outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
         Ok(StepOutcome { value, commit: Some(commit) }) => (value, commit),
     };
     let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         // The coordinator's state is ahead of its log, and a new coordinator would know only what is committed.
         let committed = commit.wait().await;
         drop(waiting);
@@ -134,9 +134,9 @@ pub fn respond_after<T: 'static>(
     pause: Duration,
     ran: StepOutcome<T>,
     write: impl FnOnce(&Responder, Result<T, ErrorCode>, &mut Outbox) + 'static,
-) -> Handled {
+) -> HandlerResult {
     let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         tokio::time::sleep(pause).await;
         let committed = ran.committed().await;
         drop(waiting);
@@ -150,17 +150,17 @@ pub fn respond_all<T: 'static>(
     outbox: &mut Outbox,
     results: Vec<Result<StepOutcome<T>, ErrorCode>>,
     write: impl FnOnce(&Responder, Vec<Result<T, ErrorCode>>, &mut Outbox) + 'static,
-) -> Handled {
+) -> HandlerResult {
     let responder = call.responder();
     let is_committed =
         |result: &Result<StepOutcome<T>, ErrorCode>| result.as_ref().map_or(true, |ran| ran.commit.is_none());
     if results.iter().all(is_committed) {
         let values = results.into_iter().map(|result| result.map(|ran| ran.value)).collect();
         write(&responder, values, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         // One deadline for all results, although they are awaited one after the other.
         let commits = results.iter().flatten().filter_map(|ran| ran.commit.as_ref());
         let deadline = commits.map(PendingCommit::deadline).max();
@@ -187,7 +187,7 @@ pub fn respond_when_answered(
     outbox: &mut Outbox,
     waiting: Result<PendingResponse, ErrorCode>,
     write: impl FnOnce(&Responder, Result<Response, ErrorCode>, &mut Outbox) + 'static,
-) -> Handled {
+) -> HandlerResult {
     let request = match waiting {
         Ok(request) => request,
         Err(error) => return respond(call, outbox, Err(error), write),
@@ -196,7 +196,7 @@ pub fn respond_when_answered(
         return respond(call, outbox, ran, write);
     }
     let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let answer = request.wait().await;
         drop(waiting);
         move |outbox: &mut Outbox| write(&responder, answer, outbox)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::{Config, Listener};
 use host::{Disk, Rng};
 use security::authentication::{AuthenticationSources, SaslListener};
-use security::encryption::{ServeTls, configured, has_keystore};
+use security::encryption::{ServeCertificateOptions, configured, has_keystore};
 use security::listeners::insecure::{ListenerProtection, SecurityWarning, is_on_network, unlimited_users};
 use tls::ClientAuth;
 
@@ -46,12 +46,12 @@ pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut V
 }
 
 /// Returns the protection that `listener` would have. `serve` is the option `--tls`.
-fn guard(config: &Config, listener: &Listener, serve: Option<&ServeTls>) -> ListenerProtection {
+fn guard(config: &Config, listener: &Listener, serve: Option<&ServeCertificateOptions>) -> ListenerProtection {
     let address = resolve(listener.bind.bind_host(), listener.bind.port);
     let is_on_network = !address.is_ok_and(|address| !is_on_network(address));
     let is_set = config.listener_value(&listener.name, "ssl.client.auth").is_some();
     let needs_certificate = match (configured(config, &listener.name), serve) {
-        (Ok(settings), Some(ServeTls::Private { anyone })) if !is_set && !has_keystore(&settings) => {
+        (Ok(settings), Some(ServeCertificateOptions::Private { anyone })) if !is_set && !has_keystore(&settings) => {
             is_on_network && !anyone
         }
         (Ok(settings), _) => listener.is_encrypted && settings.client_auth == ClientAuth::Required,

@@ -2,8 +2,8 @@
 
 use config::Config;
 use host::{Clock, Disk};
-use security::encryption::{CertificateFiles, DIR, EncryptionError, ServeTls, configured, has_keystore};
-use tls::{Authority, MemberCertificate, Server, Settings};
+use security::encryption::{CertificateFiles, DIR, EncryptionError, ServeCertificateOptions, configured, has_keystore};
+use tls::{Authority, IssuedNodeCertificate, Server, Settings};
 
 use super::finding::Finding;
 
@@ -13,7 +13,7 @@ const SUBJECT: &str = "tls";
 const DAYS_LOW: i64 = 14;
 
 /// Reports for each listener whether it is encrypted, and until when its certificates are valid. `serve` is the option `--tls`.
-pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeTls>, findings: &mut Vec<Finding>) {
+pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeCertificateOptions>, findings: &mut Vec<Finding>) {
     let now_ms = Clock::real().now_ms();
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);
@@ -59,17 +59,17 @@ fn settings(
     disk: &Disk,
     config: &Config,
     name: &str,
-    serve: Option<&ServeTls>,
+    serve: Option<&ServeCertificateOptions>,
 ) -> Result<Option<Settings>, EncryptionError> {
     let settings = configured(config, name)?;
     match serve {
-        Some(ServeTls::Files { certificate, key }) => {
+        Some(ServeCertificateOptions::Files { certificate, key }) => {
             let files = CertificateFiles { settings, certificate: certificate.clone(), key: key.clone() };
             files.read(disk).map(Some)
         }
-        Some(ServeTls::Private { .. }) if !has_keystore(&settings) => {
+        Some(ServeCertificateOptions::Private { .. }) if !has_keystore(&settings) => {
             let dir = config.log_dirs[0].join(DIR);
-            let member = MemberCertificate::find(disk, &dir)?;
+            let member = IssuedNodeCertificate::find(disk, &dir)?;
             let own = member.map_or_else(|| Authority::server_settings_in(&dir), |own| own.server_settings());
             let exists = own.keystore_location.as_ref().is_some_and(|file| disk.exists(file).unwrap_or(true));
             Ok(exists.then_some(own))

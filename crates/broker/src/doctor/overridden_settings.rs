@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use config::{Config, Overridden};
+use config::{Config, OverriddenValue};
 use controller::METADATA_LOG_DIR;
 use host::Disk;
 use metadata::{Image, batches, checkpoint};
@@ -19,7 +19,7 @@ pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
     let member = meta_properties::membership(disk, &config.metadata_dir).ok().flatten();
     let mut config = config.clone();
     config.node_id = member.map_or(config.node_id, |member| member.node);
-    let finding = |Overridden { key, value, in_force, command }| {
+    let finding = |OverriddenValue { key, value, in_force, command }| {
         let text = format!("{key}={value} is not in force, because the cluster has stored {in_force}");
         Finding::warn("config", text, format!("run `{command}`, or remove the setting"))
     };

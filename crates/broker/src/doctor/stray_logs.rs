@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use config::Config;
 use host::Disk;
-use storage::{Leftover, LeftoverKind, LogDir};
+use storage::{LeftoverDir, LeftoverKind, LogDir};
 
 use super::finding::Finding;
 
@@ -16,7 +16,7 @@ pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
     let dirs: Vec<LogDir> = config.log_dirs.iter().map(|path| LogDir::new(disk.clone(), path.clone())).collect();
     // An unreadable directory has a finding from `data_dirs.rs` already.
     let strays_of = |dir| strays(dir).into_iter().map(move |stray| (dir, stray));
-    let strays: Vec<(&LogDir, Leftover)> = dirs.iter().flat_map(strays_of).collect();
+    let strays: Vec<(&LogDir, LeftoverDir)> = dirs.iter().flat_map(strays_of).collect();
     let mut findings: Vec<_> = strays.iter().take(SHOWN_MAX).map(|(dir, stray)| finding(&dirs, dir, stray)).collect();
     if strays.len() > SHOWN_MAX {
         let text = format!("there are {} more stray logs", strays.len() - SHOWN_MAX);
@@ -25,12 +25,12 @@ pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
     findings
 }
 
-fn strays(dir: &LogDir) -> Vec<Leftover> {
+fn strays(dir: &LogDir) -> Vec<LeftoverDir> {
     let leftovers = dir.contents().map(|contents| contents.leftovers).unwrap_or_default();
     leftovers.into_iter().filter(|leftover| leftover.kind == LeftoverKind::Stray).collect()
 }
 
-fn finding(dirs: &[LogDir], dir: &LogDir, stray: &Leftover) -> Finding {
+fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverDir) -> Finding {
     let (log, path) = (stray.log_name(), dir.path().join(&stray.name));
     let bytes = dir.leftover_bytes(stray).unwrap_or(0);
     let text = format!(
@@ -43,7 +43,7 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &Leftover) -> Finding {
 
 /// Returns the advice how to restore the stray log at `path`, whose topic is missing from the cluster metadata, as the log at
 /// `place`. `existing` is the path of the present log of the same name, if the topic was created again.
-fn advice(stray: &Leftover, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
+fn advice(stray: &LeftoverDir, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
     let Some(existing) = existing else {
         let partition = stray.log_name().rsplit_once('-').map_or("0", |(_, partition)| partition);
         let partitions = partition.parse::<u64>().unwrap_or(0) + 1;

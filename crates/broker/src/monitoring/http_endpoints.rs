@@ -172,7 +172,7 @@ impl MonitoredNode {
                 "the thread that runs the timers of consumer groups has ended: restart the broker",
             ),
             (
-                &self.metrics.followers_ended,
+                &self.metrics.replica_fetchers_ended,
                 "a task that copies partitions from another broker has ended: restart the broker",
             ),
         ];
@@ -238,7 +238,7 @@ pub fn ask(address: &str, path: &str) -> io::Result<(u16, String)> {
 #[cfg(test)]
 mod tests {
     use host::Clock;
-    use net::outgoing::Protection;
+    use net::outgoing::ClientSecurity;
     use record::Uuid;
     use tokio::sync::watch;
 
@@ -261,8 +261,8 @@ mod tests {
         let node = observed();
         let (published, loops, encrypted, logins) = (Arc::default(), Vec::new(), Vec::new(), Vec::new());
         let (_state, quorum) = watch::channel(Arc::default());
-        let connecting = PeerConnectOptions { protection: Protection::default(), listener: String::new() };
-        let peers = Peers::new(BrokerId(1), Uuid::ZERO, connecting, &config::Cluster::default().times, quorum);
+        let connecting = PeerConnectOptions { protection: ClientSecurity::default(), listener: String::new() };
+        let peers = Peers::new(BrokerId(1), Uuid::ZERO, connecting, &config::ClusterConfig::default().times, quorum);
         node.serve(MonitoredServices {
             broker: BrokerId(1),
             published,
@@ -284,7 +284,7 @@ mod tests {
             |m| &m.cleaner_ended,
             |m| &m.scrubber_ended,
             |m| &m.coordinators_ended,
-            |m| &m.followers_ended,
+            |m| &m.replica_fetchers_ended,
         ];
         for flag in flags {
             let node = serving();

@@ -14,7 +14,7 @@ use cluster::peers::QuorumHealth;
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use host::absolute;
-use host::system::{self, Space};
+use host::system::{self, DiskSpace};
 use metrics::Metrics;
 use metrics::histogram::HistogramSnapshot;
 use metrics::prometheus_text::MetricType::{Counter, Gauge};
@@ -110,7 +110,7 @@ fn process(text: &mut PrometheusText) {
 }
 
 fn disk(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
-    let spaces: Vec<(&Path, Space)> =
+    let spaces: Vec<(&Path, DiskSpace)> =
         of.data_dirs.iter().filter_map(|dir| Some((dir.as_path(), system::space(dir).ok()?))).collect();
     for (name, help, value) in SPACES {
         text.metric(name, Gauge, help);
@@ -130,7 +130,7 @@ fn disk(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
 }
 
 /// The name and help text of a metric, with the function that returns its value for a filesystem.
-type SpaceValue = (&'static str, &'static str, fn(&Space) -> u64);
+type SpaceValue = (&'static str, &'static str, fn(&DiskSpace) -> u64);
 
 const SPACES: [SpaceValue; 3] = [
     ("ottla_disk_bytes", "Size of the filesystem that holds the log directory.", |space| space.bytes),
@@ -577,7 +577,7 @@ fn cached_topics(text: &mut PrometheusText, metrics: &Metrics, topics: &[&Hosted
     let open: Vec<&Partition> = topics.iter().flat_map(|topic| topic.open_partitions().map(AsRef::as_ref)).collect();
     let deadline = metrics.clock.monotonic() + PAGE_CACHE_TIME;
     let query = |partition: &Partition| partition.cached_bytes().update(partition.reader());
-    metrics.residency_cursor.advance(open.iter().copied(), query, || metrics.clock.monotonic() >= deadline);
+    metrics.page_cache_cursor.advance(open.iter().copied(), query, || metrics.clock.monotonic() >= deadline);
     text.metric("ottla_topic_cached_bytes", Gauge, CACHED_HELP);
     for topic in topics {
         let sum: Option<u64> = topic.open_partitions().map(|one| one.cached_bytes().known()).sum();

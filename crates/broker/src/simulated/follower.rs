@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use partitions::replica_fetcher::{
-    FetchSizes, FetchStates, FollowedPartition, FollowerAppender, FollowerSession, NextStep, fetch_request,
+    FetchSizeLimits, FetchStates, FollowedPartition, FollowerAppender, FollowerSession, NextFetcherStep, fetch_request,
 };
 use record::BrokerId;
 use wire::messages::fetch::{FetchRequest, FetchResponse};
@@ -37,7 +37,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// The pause after a fetch has failed.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The limits on the response to a fetch.
-const SIZES: FetchSizes = FetchSizes { min: 1, max: 2_000, partition_max: 700 };
+const SIZES: FetchSizeLimits = FetchSizeLimits { min: 1, max: 2_000, partition_max: 700 };
 
 impl Default for Leader {
     fn default() -> Leader {
@@ -57,16 +57,16 @@ impl FetchLoop {
     /// Returns the next fetch, if it may leave at `now`.
     fn next(
         &mut self,
-        copier: &FollowerAppender,
+        appender: &FollowerAppender,
         follower: (BrokerId, i64),
         number: u64,
     ) -> Option<FetchRequest<'static>> {
-        let now = copier.clock().monotonic();
+        let now = appender.clock().monotonic();
         if self.call.is_some() || now < self.paused_until {
             return None;
         }
         self.work.registered(follower.1);
-        let NextStep::Fetch(fetch) = self.work.next(copier, now) else { return None };
+        let NextFetcherStep::Fetch(fetch) = self.work.next(appender, now) else { return None };
         self.call = Some((number, now));
         Some(fetch_request(&fetch, follower, SIZES))
     }
@@ -88,11 +88,11 @@ impl SimulatedFetchers {
     /// `new_number` returns the number of a request.
     pub(super) fn next_fetches(
         &mut self,
-        copier: &FollowerAppender,
+        appender: &FollowerAppender,
         broker_epoch: i64,
         mut new_number: impl FnMut() -> u64,
     ) -> Vec<(BrokerId, u64, FetchRequest<'static>)> {
-        let now = copier.clock().monotonic();
+        let now = appender.clock().monotonic();
         let mut fetches = Vec::new();
         for (id, leader) in &mut self.0 {
             for fetch_loop in [&mut leader.main, &mut leader.added] {
@@ -113,15 +113,15 @@ impl SimulatedFetchers {
                 fetch_loop.work.add(leader.inbox.drain(..));
             }
             let number = new_number();
-            let request = fetch_loop.next(copier, (copier.this, broker_epoch), number);
+            let request = fetch_loop.next(appender, (appender.this, broker_epoch), number);
             fetches.extend(request.map(|request| (*id, number, request)));
         }
         fetches
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
-    pub(super) fn fetched(&mut self, copier: &FollowerAppender, number: u64, answer: &LeaderAnswer) {
-        let now = copier.clock().monotonic();
+    pub(super) fn fetched(&mut self, appender: &FollowerAppender, number: u64, answer: &LeaderAnswer) {
+        let now = appender.clock().monotonic();
         let mut loops = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.added]);
         let is_awaited = |fetch_loop: &&mut FetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);
         let Some(fetch_loop) = loops.find(is_awaited) else { return };
@@ -129,13 +129,13 @@ impl SimulatedFetchers {
         let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);
         let response: FetchResponse<'_> =
             body.and_then(|(_, body)| decode_body(body, VERSION)).expect("simulated leaders send valid responses");
-        let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut fetch_loop.work, &response, copier) else {
+        let Ok(out_of_range) = partitions::replica_fetcher::apply(&mut fetch_loop.work, &response, appender) else {
             return fetch_loop.fail(now);
         };
         for followed in out_of_range {
             let Some((start, end)) = answer.ranges.get(&followed.key) else { continue };
-            let outcome = copier.realign(&followed, *start, *end);
-            fetch_loop.work.note(followed.key, outcome, copier, now);
+            let outcome = appender.realign(&followed, *start, *end);
+            fetch_loop.work.note(followed.key, outcome, appender, now);
         }
     }
 }

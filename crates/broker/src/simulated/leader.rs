@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use partitions::fetch::{
-    FINAL_EPOCH, FetchClient, FetchLimits, FetchSession, FollowerBroker, INITIAL_EPOCH, LeaderSide, PartitionChange,
-    SessionPartitions,
+    FINAL_EPOCH, FetchLimits, FetchRequester, FetchSession, FollowerBroker, INITIAL_EPOCH, LeaderFetchContext,
+    SessionPartitionChange, SessionPartitions,
 };
-use partitions::partition::ReadEnd;
+use partitions::partition::ReadUpperBound;
 use partitions::replica_fetcher::PartitionKey;
 use partitions::view::View;
 use record::{BrokerId, Offset};
@@ -32,7 +32,7 @@ pub struct ParkedFetch {
     session: Arc<FetchSession>,
     /// The session epoch that the session expects next, unless a later fetch has overtaken this one.
     next_epoch: i32,
-    sender: FetchClient,
+    sender: FetchRequester,
     limits: FetchLimits,
 }
 
@@ -54,14 +54,14 @@ impl FollowerFetchSessions {
     pub(super) fn park(
         &mut self,
         view: &View,
-        leader: LeaderSide,
+        leader: LeaderFetchContext,
         request: &FetchRequest<'_>,
     ) -> Result<ParkedFetch, LeaderAnswer> {
         let state = &request.replica_state;
         let follower = FollowerBroker { id: BrokerId(state.replica_id), epoch: state.replica_epoch, leader };
         let (session, next_epoch) = self.session(view, request).map_err(|code| error(code, request.session_id))?;
         let limits = FetchLimits::new(request, MAX_BYTES);
-        Ok(ParkedFetch { session, next_epoch, sender: FetchClient::Follower(follower), limits })
+        Ok(ParkedFetch { session, next_epoch, sender: FetchRequester::Follower(follower), limits })
     }
 
     /// Returns the session of a fetch, with the changes that the fetch demands, and the epoch that the session expects next.
@@ -105,7 +105,7 @@ pub fn answer(view: &View, fetch: &ParkedFetch, is_expired: bool) -> Option<Lead
     }
 }
 
-fn response(view: &View, session_id: i32, changes: &[PartitionChange]) -> LeaderAnswer {
+fn response(view: &View, session_id: i32, changes: &[SessionPartitionChange]) -> LeaderAnswer {
     let records = changes.iter().map(|change| {
         let mut bytes = Vec::new();
         // A disk that can't be read sends no records.
@@ -126,7 +126,7 @@ fn response(view: &View, session_id: i32, changes: &[PartitionChange]) -> Leader
 
 fn range(view: &View, key: PartitionKey) -> Option<(PartitionKey, (Offset, Offset))> {
     let partition = view.topic_by_id(key.0)?.open_partition(key.1)?;
-    Some((key, (partition.log_start_offset(), partition.read_end(ReadEnd::LogEnd).offset)))
+    Some((key, (partition.log_start_offset(), partition.read_end(ReadUpperBound::LogEnd).offset)))
 }
 
 fn error(error_code: ErrorCode, session_id: i32) -> LeaderAnswer {

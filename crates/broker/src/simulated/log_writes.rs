@@ -12,7 +12,7 @@ use partitions::replica_fetcher::FollowerAppender;
 use partitions::replication_throttle::Throttle;
 use partitions::view::View;
 use record::{Offset, Timestamp};
-use storage::{AppendOutcome, Outcomes, TransactionEnd};
+use storage::{AppendOutcome, AppendOutcomes, TransactionEnd};
 
 /// A batch that was appended, and is not acknowledged yet.
 pub struct UnacknowledgedBatch {
@@ -28,11 +28,14 @@ impl UnacknowledgedBatch {
         partition.check_in_sync().ok()?;
         let header = *record::Batch::parse(batch).expect("the simulator makes valid batches").header();
         if header.attributes.is_transactional() {
-            let enrolment = partition.begin_enrolment(header.producer_id, header.producer_epoch, 0, now).ok()?;
-            enrolment.into_iter().for_each(|enrolment| partition.enrol(header.producer_id, enrolment));
+            let verification_guard =
+                partition.begin_verification(header.producer_id, header.producer_epoch, 0, now).ok()?;
+            verification_guard
+                .into_iter()
+                .for_each(|verification_guard| partition.complete_verification(header.producer_id, verification_guard));
         }
         let batch = record::validate(batch, &partition.rules(now)).expect("the simulator makes valid batches");
-        let mut outcomes = Outcomes::new();
+        let mut outcomes = AppendOutcomes::new();
         let point = partition.append(&[batch], now, &mut outcomes).ok()?;
         match outcomes.first() {
             Some(AppendOutcome::Appended { base_offset }) => {
@@ -58,15 +61,15 @@ impl UnacknowledgedBatch {
 }
 
 /// Lets the log cleaner compact the dirtiest log in `view`. Returns `false` if no log needs that.
-pub fn compact(view: &View, copier: &FollowerAppender, rng: &Rng) -> bool {
+pub fn compact(view: &View, appender: &FollowerAppender, rng: &Rng) -> bool {
     let settings = CleanerConfig { dedupe_bytes: 4_096, buffer_bytes: 0, ..CleanerConfig::default() };
     let cleaner = Cleaner {
         settings: settings.clone(),
-        broker: copier.this,
+        broker: appender.this,
         published: Arc::new(ArcSwap::from_pointee(view.clone())),
-        clock: copier.clock().clone(),
+        clock: appender.clock().clone(),
         rng: rng.clone(),
-        metrics: Arc::clone(&copier.metrics),
+        metrics: Arc::clone(&appender.metrics),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
         threads: Mutex::default(),

@@ -21,7 +21,7 @@ const PATIENCE_OF_SOLE_VOTER: Duration = Duration::from_secs(5);
 
 /// The facts about a node from its start. Simulated addresses differ in their ports, which stand for them here.
 #[derive(Clone)]
-pub struct Origin {
+pub struct SimulatedOrigin {
     pub(super) disk: Disk,
     /// The directory for the metadata.
     pub(super) dir: PathBuf,
@@ -33,7 +33,7 @@ pub struct Origin {
 
 /// The place of a starting node that has metadata of its own.
 #[derive(Debug)]
-pub enum Place {
+pub enum RejoinOutcome {
     /// The node continues as the member that it was.
     Same,
     /// The node joins as a new member, through the nodes with these ports.
@@ -44,7 +44,7 @@ pub enum Place {
     Taken(u16),
 }
 
-impl Origin {
+impl SimulatedOrigin {
     /// Tells the next start that the node with the roster `own` is outdated, and where its cluster is.
     ///
     /// # Errors
@@ -60,7 +60,12 @@ impl Origin {
     }
 
     /// Returns the place of the node with the roster `own`, which has asked for the time `waited`.
-    pub(super) fn find_place(&self, own: &Roster, answers: &[(u16, Roster)], waited: Duration) -> io::Result<Place> {
+    pub(super) fn find_place(
+        &self,
+        own: &Roster,
+        answers: &[(u16, Roster)],
+        waited: Duration,
+    ) -> io::Result<RejoinOutcome> {
         let answers: Vec<_> = answers.iter().map(|(port, theirs)| (address(*port), theirs.clone())).collect();
         let was_outdated = self.outdated_marker_ports(own)?.is_some();
         let step = decide(own, &answers, was_outdated);
@@ -71,11 +76,11 @@ impl Origin {
         let is_alone = own.votes_alone() && own.learners.is_empty() && !own.is_renewed();
         let may_be_backup = is_alone && answers.is_empty() && !self.named.is_empty();
         Ok(match step {
-            RejoinStep::Continue if may_be_backup && waited < PATIENCE_OF_SOLE_VOTER => Place::Unknown,
-            RejoinStep::Continue => outdated_marker::remove(&self.disk, &self.dir).map(|()| Place::Same)?,
-            RejoinStep::Refuse(twin) => Place::Taken(twin.port),
-            RejoinStep::Wait => Place::Unknown,
-            RejoinStep::JoinAgain(through) => Place::New(ports(&through)),
+            RejoinStep::Continue if may_be_backup && waited < PATIENCE_OF_SOLE_VOTER => RejoinOutcome::Unknown,
+            RejoinStep::Continue => outdated_marker::remove(&self.disk, &self.dir).map(|()| RejoinOutcome::Same)?,
+            RejoinStep::Refuse(twin) => RejoinOutcome::Taken(twin.port),
+            RejoinStep::Wait => RejoinOutcome::Unknown,
+            RejoinStep::JoinAgain(through) => RejoinOutcome::New(ports(&through)),
         })
     }
 

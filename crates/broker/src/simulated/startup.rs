@@ -8,17 +8,17 @@ use api::node::random_id;
 use cluster::membership::join_decision::{Address, JoinError, JoiningNode, PROTOCOL_VERSIONS};
 use cluster::membership::own_addresses::endpoints_for_nodes;
 use cluster::membership::pending_nodes::PendingNodes;
-use config::{Config, NamedNode, Sources};
+use config::{Config, SeedAddress, StartupSources};
 use controller::Controller;
 use host::{Clock, Disk, Rng};
 use metadata::decide::RegisterBroker;
 use metadata::{Image, Voter, VoterEndpoint};
-use observer::Timing;
-use quorum::{Roster, Status};
+use observer::LifecycleTimeouts;
+use quorum::{QuorumStatus, Roster};
 use record::{BrokerId, Uuid};
 
-use super::rejoin::{Origin, Place, worth_asking};
-use crate::start::bootstrap_decision::{self, BootstrapFacts, Membership, NodeState, SeedNode, Step};
+use super::rejoin::{RejoinOutcome, SimulatedOrigin, worth_asking};
+use crate::start::bootstrap_decision::{self, BootstrapFacts, BootstrapStep, Membership, NodeState, SeedNode};
 use crate::start::directories::DataDirectories;
 use crate::start::discovery::cluster_search::ClusterPlacement;
 use crate::start::error::StartError;
@@ -33,7 +33,7 @@ pub struct StartingNode {
     directories: DataDirectories,
     address: SocketAddr,
     starting: BootstrapFacts,
-    origin: Origin,
+    origin: SimulatedOrigin,
     /// The members of the quorum that the node has stored; `None` if it has none.
     roster: Option<Roster>,
     /// The ports of the cluster if an earlier process has found the node outdated.
@@ -51,9 +51,9 @@ pub struct StartedNode {
     /// The registration of the node's broker.
     pub registration: RegisterBroker,
     /// The times of the broker's heartbeats.
-    pub timing: Timing,
+    pub timing: LifecycleTimeouts,
     /// The facts with which the node introduces itself to others.
-    pub origin: Origin,
+    pub origin: SimulatedOrigin,
 }
 
 /// The request of a node to join a cluster.
@@ -67,20 +67,25 @@ pub struct JoinRequest {
 
 /// The nodes that an active controller has taken into the cluster.
 #[derive(Default)]
-pub struct Admissions(PendingNodes);
+pub struct NodeAdmissions(PendingNodes);
 
 impl StartingNode {
     /// Reads the settings and takes the data directory of a node that listens at `address`.
     ///
     /// # Errors
     /// The settings are invalid, or the directory can't be used.
-    pub fn new(disk: Disk, sources: &Sources, address: SocketAddr, rng: Rng) -> Result<StartingNode, StartError> {
+    pub fn new(
+        disk: Disk,
+        sources: &StartupSources,
+        address: SocketAddr,
+        rng: Rng,
+    ) -> Result<StartingNode, StartError> {
         let config = Config::load(sources)?.config;
         let directories = DataDirectories::take(&disk, &config, false)?;
         let dir = &config.metadata_dir;
         let (stored, stored_id) = (meta_properties::membership(&disk, dir)?, meta_properties::stored_id(&disk, dir)?);
         let has_begun = meta_properties::has_begun(&disk, dir)?;
-        let named = |node: &NamedNode| SeedNode {
+        let named = |node: &SeedAddress| SeedNode {
             address: node.address.to_string(),
             id: node.id,
             state: match node.address.to_string() == address.to_string() {
@@ -99,7 +104,7 @@ impl StartingNode {
         let has_founded = stored.is_none() && has_begun;
         let others = config.cluster.named.iter().map(|node| node.address.port).filter(|port| *port != address.port());
         let directory = stored_id.unwrap_or(starting.directory);
-        let origin = Origin { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
+        let origin = SimulatedOrigin { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
         let endpoints = vec![own_endpoint(&config, address)];
         let roster =
             stored_id.and_then(|id| Roster::stored(&disk, &dir.join(meta_properties::METADATA), endpoints, id));
@@ -153,8 +158,8 @@ impl StartingNode {
     ///
     /// # Errors
     /// The disk has failed.
-    pub fn find_place(&mut self, answers: &[(u16, Roster)], waited: Duration) -> std::io::Result<Place> {
-        let Some(own) = &self.roster else { return Ok(Place::Same) };
+    pub fn find_place(&mut self, answers: &[(u16, Roster)], waited: Duration) -> std::io::Result<RejoinOutcome> {
+        let Some(own) = &self.roster else { return Ok(RejoinOutcome::Same) };
         self.starting.node_id = Some(own.own.node);
         let place = self.origin.find_place(own, answers, waited)?;
         self.outdated_marker_ports = self.origin.outdated_marker_ports(own)?;
@@ -165,8 +170,8 @@ impl StartingNode {
     ///
     /// # Errors
     /// The settings contradict the data directory or the named nodes.
-    pub fn decide(&self) -> Result<Step, StartError> {
-        if self.has_founded { Ok(Step::Found) } else { Ok(bootstrap_decision::decide(&self.starting)?) }
+    pub fn decide(&self) -> Result<BootstrapStep, StartError> {
+        if self.has_founded { Ok(BootstrapStep::Found) } else { Ok(bootstrap_decision::decide(&self.starting)?) }
     }
 
     /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it expects to
@@ -220,7 +225,7 @@ impl StartingNode {
             unreachable!("only nodes under Apache Kafka's controllers have none of their own")
         };
         let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
-        let origin = Origin { directory: self.directories.metadata_id(), ..self.origin };
+        let origin = SimulatedOrigin { directory: self.directories.metadata_id(), ..self.origin };
         Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
     }
 }
@@ -230,7 +235,7 @@ fn own_endpoint(config: &Config, address: SocketAddr) -> VoterEndpoint {
     VoterEndpoint { listener: own.listener, host: own.host, port: own.port }
 }
 
-impl Admissions {
+impl NodeAdmissions {
     /// Decides whether the cluster takes a node. Returns the member that the quorum must add.
     ///
     /// # Errors
@@ -238,7 +243,7 @@ impl Admissions {
     pub fn admit(
         &self,
         request: &JoinRequest,
-        (image, quorum): (&Image, &Status),
+        (image, quorum): (&Image, &QuorumStatus),
         now: Duration,
     ) -> Result<Voter, JoinError> {
         let joining = JoiningNode {

@@ -2,15 +2,15 @@
 //! an existing one, founds a new one, or waits for other nodes.
 //!
 //! The decision needs no I/O. The caller asks all nodes that the settings name for their state, calls [`decide`], and repeats both
-//! while the result is [`Step::Wait`].
+//! while the result is [`BootstrapStep::Wait`].
 //!
 //! # Guarantee
 //! Nodes with empty directories that name each other found one cluster, never several. Each of them expects the node with the
 //! lowest id to found it, reports that expectation to the others, and founds only when all named nodes expect it. After
-//! [`Step::Found`], a node must report itself as the expected founder until it is a member. So two nodes can't both be agreed
+//! [`BootstrapStep::Found`], a node must report itself as the expected founder until it is a member. So two nodes can't both be agreed
 //! upon, even if their settings name different nodes or one of them restarts in between.
 
-use config::Roles;
+use config::ProcessRoles;
 use record::{BrokerId, Uuid};
 
 /// The reason in [`NodeState::Unreachable`] of a node that did not answer in time.
@@ -28,7 +28,7 @@ pub struct BootstrapFacts {
     /// The `directory.id` of the data directory, by which nodes recognize each other. An empty directory gets a random one.
     pub directory: Uuid,
     /// The roles that this node may take.
-    pub roles: Roles,
+    pub roles: ProcessRoles,
     /// The nodes that the settings name, with their latest answers. This node may be among them.
     pub named: Vec<SeedNode>,
 }
@@ -81,7 +81,7 @@ pub enum NodeState {
 
 /// The next step of a starting node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum BootstrapStep {
     /// The node continues as the member that its data directory belongs to.
     Continue(Membership),
     /// The node founds a new cluster.
@@ -217,14 +217,14 @@ struct FounderCandidate {
 ///
 /// # Errors
 /// The settings contradict the data directory or the named nodes, and waiting wouldn't help.
-pub fn decide(starting: &BootstrapFacts) -> Result<Step, FoundingError> {
+pub fn decide(starting: &BootstrapFacts) -> Result<BootstrapStep, FoundingError> {
     let members = starting.members();
     if let Some(stored) = starting.stored {
-        return starting.check_stored(stored, &members).map(|()| Step::Continue(stored));
+        return starting.check_stored(stored, &members).map(|()| BootstrapStep::Continue(stored));
     }
     let others: Vec<&SeedNode> = starting.named.iter().filter(|named| !starting.is_itself(named)).collect();
     if others.is_empty() {
-        return Ok(Step::Found);
+        return Ok(BootstrapStep::Found);
     }
     // One member is enough, also if other nodes are silent: to join creates no second cluster.
     if let Some((first, cluster, gives_ids)) = members.first() {
@@ -238,12 +238,12 @@ pub fn decide(starting: &BootstrapFacts) -> Result<Step, FoundingError> {
             return Err(FoundingError::NeedsId { address: first.address.clone() });
         }
         let through = members.iter().map(|(named, ..)| named.address.clone()).collect();
-        return Ok(Step::Join { cluster: *cluster, through });
+        return Ok(BootstrapStep::Join { cluster: *cluster, through });
     }
     starting.check_ids(&others)?;
     // A silent node may be a member of a cluster, so nobody founds one before all have answered.
     match unreachable(&others) {
-        Some(reason) => Ok(Step::Wait { reason, founder: None }),
+        Some(reason) => Ok(BootstrapStep::Wait { reason, founder: None }),
         None => Ok(starting.agree(&others)),
     }
 }
@@ -339,13 +339,15 @@ impl BootstrapFacts {
     }
 
     /// Returns the next step when all named nodes are empty: the node that all of them expect to found the cluster does so.
-    fn agree(&self, others: &[&SeedNode]) -> Step {
+    fn agree(&self, others: &[&SeedNode]) -> BootstrapStep {
         let candidates = self.candidates(others);
         // All nodes must choose alike: by the lowest id, nodes without one last, and then by the directory id.
         let founder = candidates.iter().min_by_key(|node| (node.id.is_none(), node.id, node.directory));
         let founder = founder.expect("all other named nodes are empty, and there is at least one");
         let reason = match founder.directory == self.directory {
-            true if others.iter().all(|named| expectation(named) == Some(self.directory)) => return Step::Found,
+            true if others.iter().all(|named| expectation(named) == Some(self.directory)) => {
+                return BootstrapStep::Found;
+            }
             true => self.disagreement(others),
             false if others.iter().any(|named| expectation(named) == Some(self.directory)) => format!(
                 "waiting for {0} to found a cluster, but another node waits for this one: name the same nodes in the settings of all \
@@ -354,7 +356,7 @@ impl BootstrapFacts {
             ),
             false => format!("waiting for {} to found a cluster", founder.name),
         };
-        Step::Wait { reason, founder: Some(founder.directory) }
+        BootstrapStep::Wait { reason, founder: Some(founder.directory) }
     }
 
     /// Returns the nodes that could found a cluster: the named ones. This node is one of them only if a name leads to it.

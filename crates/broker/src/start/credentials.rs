@@ -9,10 +9,10 @@ use cluster::membership::own_addresses::{listener_between_brokers, listener_for_
 use config::Config;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
-use net::outgoing::{Protection, Tls};
+use net::outgoing::{ClientSecurity, Tls};
 use partitions::view::View;
 use security::authentication::{Authentication, AuthenticationError, AuthenticationSources, NodeLogin, login_to};
-use security::encryption::{Certificates, Encryption, EncryptionSources, ListenerConfigs, ServeTls};
+use security::encryption::{Certificates, Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
 
 use super::discovery::cluster_search::ClusterPlacement;
 use super::discovery::controller_credentials::protection_to_named;
@@ -27,9 +27,9 @@ pub struct Credentials {
     /// The logins at the listeners.
     pub authentication: Authentication,
     /// The protection of connections to other brokers.
-    pub between_brokers: Protection,
+    pub between_brokers: ClientSecurity,
     /// The protection of connections to controllers.
-    pub to_controllers: Protection,
+    pub to_controllers: ClientSecurity,
 }
 
 /// The parts of a starting node from which its protection is set up.
@@ -39,7 +39,7 @@ pub struct CredentialSources<'a> {
     /// The settings of the node.
     pub config: &'a Config,
     /// The certificate of the encrypted listeners, if options of `ottla serve` name one.
-    pub serve: Option<&'a ServeTls>,
+    pub serve: Option<&'a ServeCertificateOptions>,
     /// The login of this node at others, if options of `ottla serve` name one.
     pub login: Option<&'a NodeLogin>,
     /// The file with the certificate authority of the named nodes (`--ca`); `None` without the option.
@@ -89,12 +89,12 @@ fn protection_like(
     of: &CredentialSources<'_>,
     encryption: &Encryption,
     listener: usize,
-) -> Result<Protection, StartError> {
+) -> Result<ClientSecurity, StartError> {
     let tls = encryption.listeners[listener].as_ref().map(|listener| Tls::of_listener(Arc::clone(&listener.tls)));
     let config::Listener { name, has_sasl, .. } = &of.config.listeners[listener];
     let is_single = !of.config.cluster.takes_nodes && !of.placement.names_others;
     match login_to(of.config, name, *has_sasl, of.login, tls.clone()) {
-        Err(AuthenticationError::NoLogin(_)) if is_single => Ok(Protection { tls, sasl: None }),
+        Err(AuthenticationError::NoLogin(_)) if is_single => Ok(ClientSecurity { tls, sasl: None }),
         protection => Ok(protection?),
     }
 }

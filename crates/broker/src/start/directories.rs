@@ -14,7 +14,7 @@ use config::Config;
 use host::{DirLock, Disk, Rng, system};
 use partitions::log_dirs::{LogDirs, in_parallel};
 use record::{BrokerId, Uuid};
-use storage::{LastStop, LogDir};
+use storage::{LastShutdown, LogDir};
 
 use super::error::StartError;
 use super::kafka_replacement::{self, KafkaRole};
@@ -194,7 +194,7 @@ impl DataDirectories {
     /// Opens the log directories, all at the same time; together they keep at most `open_files_max` log files open. Also returns,
     /// for each of them, the way in which the last process stopped. Doesn't begin to use them: the mark of a clean stop must stay until
     /// the cluster has taken the node.
-    pub fn open(mut self, disk: &Disk, open_files_max: usize) -> Result<(LogDirs, Vec<LastStop>), StartError> {
+    pub fn open(mut self, disk: &Disk, open_files_max: usize) -> Result<(LogDirs, Vec<LastShutdown>), StartError> {
         let metadata = (!self.has_metadata_dir).then_some(self.metadata);
         if self.has_metadata_dir {
             self.dirs.pop();
@@ -216,7 +216,7 @@ impl DataDirectories {
             let (dir, stop) = match opened {
                 Ok(opened) => opened,
                 Err((path, source)) if metadata == Some(index) => return Err(StartError::in_dir(&path, source)),
-                Err((path, error)) => (Arc::new(LogDir::unusable(disk.clone(), path, &error)), LastStop::Unknown),
+                Err((path, error)) => (Arc::new(LogDir::unusable(disk.clone(), path, &error)), LastShutdown::Unknown),
             };
             dirs.push(dir);
             stops.push(stop);

@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 
 use cluster::features;
 use cluster::membership::cluster_error::ClusterError;
-use config::{Config, Roles};
+use config::{Config, ProcessRoles};
 use controller::{METADATA_LOG_DIR, MetadataLogReader};
 use host::Disk;
 use metadata::{Image, LogEnd};
-use observer::{Address, ReplayError, replay};
+use observer::{ControllerAddress, ReplayError, replay};
 use quorum::Quorum;
 use record::{BrokerId, LeaderEpoch};
-use storage::LastStop;
+use storage::LastShutdown;
 
 use super::bootstrap_decision::Membership;
 use super::meta_properties::{self, IdentityError};
@@ -119,9 +119,9 @@ pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Optio
     // Without the feature `kraft.version`, only the settings name the controllers.
     let is_named = config.cluster.named.iter().any(|named| named.id == Some(node));
     let replaced = match (is_named || voters.iter().any(|voter| voter.node == node), config.cluster.roles) {
-        (true, Roles { controller: true, .. }) => KafkaRole::Controller,
+        (true, ProcessRoles { controller: true, .. }) => KafkaRole::Controller,
         (true, _) => return Err(KafkaReplacementError::StillVotes(node)),
-        (false, Roles { broker: true, .. }) => KafkaRole::Broker,
+        (false, ProcessRoles { broker: true, .. }) => KafkaRole::Broker,
         (false, _) => return Err(KafkaReplacementError::NoVote(node)),
     };
     if config.cluster.roles.broker {
@@ -137,7 +137,7 @@ fn check_logs(disk: &Disk, dir: &Path) -> Result<(), KafkaReplacementError> {
     if meta_properties::stored_id(disk, dir)?.is_none() {
         return Ok(());
     }
-    if storage::last_use(disk, dir).map_err(io)?.stop != LastStop::Clean {
+    if storage::last_use(disk, dir).map_err(io)?.stop != LastShutdown::Clean {
         return Err(KafkaReplacementError::NotStopped { dir: dir.to_path_buf() });
     }
     match storage::find_old_format(disk, dir).map_err(io)? {
@@ -171,7 +171,7 @@ pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) 
         return Err(error.into());
     }
     let controller = config.cluster.named.first().map(|named| &named.address);
-    let controller = Address {
+    let controller = ControllerAddress {
         host: controller.map_or("localhost", |address| address.host.as_str()).into(),
         port: controller.map_or(9093, |address| address.port),
     };

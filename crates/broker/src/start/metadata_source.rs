@@ -7,11 +7,11 @@ use cluster::default_replicas;
 use cluster::membership::cluster_error::ClusterError;
 use cluster::membership::own_addresses::{endpoints_for_nodes, voter_endpoints};
 use config::Config;
-use controller::{Controller, Now, UpkeepOptions};
+use controller::{Controller, Now, PartitionUpkeepOptions};
 use host::{Clock, Disk, Rng};
 use metadata::decide::ReplicaDefaults;
 use metadata::{Endpoint, Image, Voter};
-use observer::{Address, Observer};
+use observer::{ControllerAddress, Observer};
 use partitions::internal_topics::InternalTopic;
 use record::Uuid;
 
@@ -67,8 +67,8 @@ pub fn open(
         meta_properties::begin_to_follow(disk, &config.metadata_dir)?;
         directories.identify(disk, (placement.node, cluster), placement.directory, rng)?;
         let controllers = placement.controllers.iter();
-        let controllers =
-            controllers.map(|controller| Address { host: controller.host.as_str().into(), port: controller.port });
+        let controllers = controllers
+            .map(|controller| ControllerAddress { host: controller.host.as_str().into(), port: controller.port });
         let source = MetadataSource::Elsewhere(Box::new(Observer::new(cluster, controllers.collect())));
         return Ok(JoinedCluster { cluster, directory: directories.metadata_id(), source });
     }
@@ -100,7 +100,7 @@ fn controller_options(config: &Config) -> controller::Options {
             unclean_leader_election: topics.unclean_leader_election,
             min_insync_replicas: topics.min_insync_replicas,
         },
-        upkeep: UpkeepOptions {
+        upkeep: PartitionUpkeepOptions {
             balance_interval: replication.balances_leaders.then_some(replication.balance_interval),
             returns_leaders: replication.balances_leaders && replication.returns_leaders,
             suspects_silent: config.cluster.times.suspects_silent,

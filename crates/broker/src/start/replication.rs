@@ -6,9 +6,9 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::Config;
 use metrics::Metrics;
-use net::outgoing::{Backoff, ConnectOptions, LinkOptions, Protection};
-use partitions::broker_connections::BrokerRoute;
-use partitions::hosting::ReplicationParts;
+use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, LinkOptions};
+use partitions::broker_connections::BrokerConnectOptions;
+use partitions::hosting::ReplicationContext;
 use partitions::log_dirs::Trash;
 use partitions::partition::IsrChangeQueue;
 use partitions::replica_fetcher::{FetcherContext, FollowerAppender, ReplicaFetchers};
@@ -26,9 +26,14 @@ const TRANSACTION_REQUESTS_MAX: usize = 1024;
 
 /// Returns the route to other brokers for one `purpose`, which is in the client id of its connections. `protection` is that of connections
 /// between brokers.
-fn route(config: &Config, protection: &Protection, published: &Arc<ArcSwap<View>>, purpose: &str) -> BrokerRoute {
+fn route(
+    config: &Config,
+    protection: &ClientSecurity,
+    published: &Arc<ArcSwap<View>>,
+    purpose: &str,
+) -> BrokerConnectOptions {
     let link = link_options(config, protection.clone(), format!("ottla-{purpose}-{}", config.node_id));
-    BrokerRoute {
+    BrokerConnectOptions {
         published: Arc::clone(published),
         listener: config.cluster.listener_between_brokers.clone(),
         link: LinkOptions { requests_max: TRANSACTION_REQUESTS_MAX, ..link },
@@ -36,7 +41,7 @@ fn route(config: &Config, protection: &Protection, published: &Arc<ArcSwap<View>
 }
 
 /// Returns the settings of connections to other brokers.
-fn link_options(config: &Config, protection: Protection, client_id: String) -> LinkOptions {
+fn link_options(config: &Config, protection: ClientSecurity, client_id: String) -> LinkOptions {
     let settings = &config.replication;
     let connect = ConnectOptions {
         client_id,
@@ -54,28 +59,28 @@ fn link_options(config: &Config, protection: Protection, client_id: String) -> L
 /// The routes from this node to other brokers.
 pub struct BrokerRoutes {
     /// The route of its transaction coordinators.
-    pub to_coordinators: BrokerRoute,
+    pub to_coordinators: BrokerConnectOptions,
     /// The route of its scrubber.
-    pub to_replicas: BrokerRoute,
+    pub to_replicas: BrokerConnectOptions,
     /// The route of its audit log.
-    pub to_audit_topic: BrokerRoute,
+    pub to_audit_topic: BrokerConnectOptions,
 }
 
 /// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that of connections between brokers.
 pub fn replication_parts(
     config: &Config,
-    protection: &Protection,
+    protection: &ClientSecurity,
     published: &Arc<ArcSwap<View>>,
     trash: &Trash,
     metrics: &Arc<Metrics>,
-) -> (ReplicationParts, BrokerRoutes) {
+) -> (ReplicationContext, BrokerRoutes) {
     let (settings, throttles) = (config.replication.clone(), Arc::new(ReplicationThrottles::default()));
     let link = link_options(config, protection.clone(), format!("ottla-follower-{}", config.node_id));
     let context = FetcherContext {
         published: Arc::clone(published),
         listener: config.cluster.listener_between_brokers.clone(),
         link,
-        copier: FollowerAppender {
+        appender: FollowerAppender {
             this: config.node_id,
             settings,
             trash: trash.clone(),
@@ -83,7 +88,7 @@ pub fn replication_parts(
             metrics: Arc::clone(metrics),
         },
     };
-    let parts = ReplicationParts {
+    let parts = ReplicationContext {
         followers: ReplicaFetchers::new(context),
         alterations: IsrChangeQueue::default(),
         throttles,

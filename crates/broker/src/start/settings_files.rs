@@ -3,8 +3,8 @@
 use std::io;
 use std::path::Path;
 
-use config::{Config, Files};
-use host::{Disk, Open, Rng};
+use config::{Config, FileReader};
+use host::{Disk, OpenMode, Rng};
 use sasl::{ITERATIONS_DEFAULT, Mechanism, Password, SALT_RANDOM_LEN, ScramCredential};
 use security::authentication::ScramUser;
 
@@ -12,14 +12,14 @@ use security::authentication::ScramUser;
 const FILE_BYTES_MAX: usize = 16 << 20;
 
 /// Returns the files on `disk`, for the settings that name some.
-pub fn files(disk: &Disk) -> Files {
+pub fn files(disk: &Disk) -> FileReader {
     let disk = disk.clone();
-    Files::new(move |path| read(&disk, path))
+    FileReader::new(move |path| read(&disk, path))
 }
 
 /// Returns the users of SCRAM that the variables of a container give to a new cluster.
 pub fn users_of_variables(config: &Config, rng: &Rng) -> Vec<ScramUser> {
-    let hashed = |user: &config::FirstUser| {
+    let hashed = |user: &config::InitialScramUser| {
         let Mechanism::Scram(hash) = Mechanism::parse(&user.mechanism)? else { return None };
         let mut random = [0; SALT_RANDOM_LEN];
         rng.fill(&mut random);
@@ -31,7 +31,7 @@ pub fn users_of_variables(config: &Config, rng: &Rng) -> Vec<ScramUser> {
 
 /// Reads a file up to its end. The files in `/proc` report a length of 0.
 fn read(disk: &Disk, path: &Path) -> io::Result<Vec<u8>> {
-    let file = disk.open(path, Open::Read)?;
+    let file = disk.open(path, OpenMode::Read)?;
     let (mut bytes, mut part) = (Vec::new(), [0; 8192]);
     while bytes.len() <= FILE_BYTES_MAX {
         match file.read_at(&mut part, bytes.len() as u64)? {

@@ -17,12 +17,12 @@ use metadata::decide::RegisterBroker;
 use metadata::features::ONLY_CONTROLLER;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
 use metrics::Metrics;
-use net::outgoing::Protection;
-use observer::Timing;
-use partitions::broker_connections::BrokerRoute;
-use partitions::hosting::{HostedLogs, LogOpener, LogsOpen, ReplicaIntegrity, ReplicationParts};
+use net::outgoing::ClientSecurity;
+use observer::LifecycleTimeouts;
+use partitions::broker_connections::BrokerConnectOptions;
+use partitions::hosting::{HostedLogs, LogOpener, LogsOpenFlag, ReplicaIntegrity, ReplicationContext};
 use partitions::log_dirs::{LogDirs, Trash};
-use partitions::maintenance::periodic_tasks::{TasksSignal, signal_channel};
+use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
 use partitions::partition::FLUSHES_MAX;
 use partitions::view::View;
 use security::authentication::ScramUser;
@@ -40,7 +40,7 @@ pub struct ThreadParts {
     /// The cluster of the node, with the source of its metadata.
     pub joined: JoinedCluster,
     /// The protection of connections to other nodes.
-    pub protection: Protection,
+    pub protection: ClientSecurity,
     /// The users of SCRAM that a new cluster begins with.
     pub first_users: Vec<ScramUser>,
     /// The registration of the node's broker.
@@ -50,9 +50,9 @@ pub struct ThreadParts {
     /// The view of the cluster that request handlers read.
     pub published: Arc<ArcSwap<View>>,
     /// The parts that replicate partitions.
-    pub replication: ReplicationParts,
+    pub replication: ReplicationContext,
     /// The route of transaction coordinators to other brokers.
-    pub route: BrokerRoute,
+    pub route: BrokerConnectOptions,
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
@@ -66,7 +66,7 @@ pub struct StartedThreads {
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
     /// The channel to the thread for periodic tasks of each log directory. [`LogMaintenanceThreads`](crate::threads::log_maintenance::LogMaintenanceThreads) starts those threads.
-    pub signals: Vec<(SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
+    pub signals: Vec<(SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>)>,
     /// The lifecycle that keeps the broker registered once there are other nodes.
     pub lifecycle: BrokerLifecycle,
     /// The handle to the connections between nodes, of which none is open yet.
@@ -74,7 +74,7 @@ pub struct StartedThreads {
     /// The state of the metadata quorum.
     pub quorum: watch::Receiver<Arc<QuorumState>>,
     /// Tells whether the logs are open.
-    pub logs_open: Arc<LogsOpen>,
+    pub logs_open: Arc<LogsOpenFlag>,
 }
 
 /// The running source of the cluster metadata: the thread of this node's controller, or the fetcher from controllers on other nodes.
@@ -119,7 +119,7 @@ pub fn start_threads(
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
     let peers = Peers::new(config.node_id, joined.cluster, connecting, &config.cluster.times, quorum.clone());
-    let (logs_open, inbox) = (Arc::new(LogsOpen::default()), HostingInbox::default());
+    let (logs_open, inbox) = (Arc::new(LogsOpenFlag::default()), HostingInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
     let applier = MetadataApplier {
         hosting,
@@ -161,7 +161,7 @@ struct MetadataSourceContext<'p> {
     peers: &'p Peers,
     origin: NodeOrigin,
     log_dirs: &'p Arc<LogDirs>,
-    logs_open: &'p Arc<LogsOpen>,
+    logs_open: &'p Arc<LogsOpenFlag>,
     metrics: &'p Arc<Metrics>,
     /// The state of the quorum, which the source replaces.
     state: watch::Sender<Arc<QuorumState>>,
@@ -246,13 +246,13 @@ fn start_source(
 }
 
 /// Returns the times of the broker's heartbeats and registrations.
-pub fn timing(config: &Config) -> Timing {
+pub fn timing(config: &Config) -> LifecycleTimeouts {
     let times = &config.cluster.times;
-    Timing {
+    LifecycleTimeouts {
         heartbeat_interval: times.heartbeat_interval,
         session_timeout: times.session_timeout,
         registration_timeout: times.registration_timeout,
-        ..Timing::default()
+        ..LifecycleTimeouts::default()
     }
 }
 
@@ -262,7 +262,7 @@ fn hosting(
     config: &Config,
     directories: DataDirectories,
     observed: &MonitoredNode,
-    (trash, replication): (&Trash, ReplicationParts),
+    (trash, replication): (&Trash, ReplicationContext),
 ) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaIntegrity), StartError> {
     let (log_dirs, stops) = match config.cluster.roles.broker {
         true => directories.open(disk, open_files_max())?,

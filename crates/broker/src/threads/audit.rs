@@ -9,7 +9,7 @@ use api::node::Node;
 use config::Config;
 use host::Disk;
 use metrics::Metrics;
-use partitions::broker_connections::BrokerRoute;
+use partitions::broker_connections::BrokerConnectOptions;
 use security::audit::{AuditDestinations, AuditFileThread, AuditLog};
 use tokio::sync::mpsc;
 
@@ -61,7 +61,7 @@ impl UnstartedAuditLog {
     }
 
     /// Starts the thread that writes to the topic of the audit log, if there is one. `route` leads to other brokers.
-    pub fn start(self, node: &Arc<Node>, route: BrokerRoute) -> io::Result<AuditThreads> {
+    pub fn start(self, node: &Arc<Node>, route: BrokerConnectOptions) -> io::Result<AuditThreads> {
         let topic = self.topic.map(|(name, lines)| AuditTopicThread::start(node, name, lines, route)).transpose()?;
         Ok(AuditThreads { file: self.file, topic })
     }

@@ -13,9 +13,9 @@ use coordinator_runtime::transactions::TransactionCoordinators;
 use host::Clock;
 use metadata::Image;
 use metrics::{Metrics, ThreadEndGuard};
-use partitions::hosting::{FinishedCopy, HostedLogs, KnownTopics, LogsOpen, ReplicaIntegrity};
+use partitions::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsOpenFlag, ReplicaIntegrity};
 use partitions::log_dirs::DuplicateLogError;
-use partitions::maintenance::periodic_tasks::TasksSignal;
+use partitions::maintenance::periodic_tasks::PeriodicTasksSignal;
 use partitions::view::View;
 use record::{BrokerId, Uuid};
 use tokio::sync::{mpsc, watch};
@@ -31,7 +31,7 @@ pub struct MetadataApplier {
     /// The clock that decides when deleted files are removed.
     pub clock: Clock,
     /// The channels to the threads for periodic tasks, which are notified of changed topic settings.
-    pub tasks: Vec<SyncSender<TasksSignal>>,
+    pub tasks: Vec<SyncSender<PeriodicTasksSignal>>,
     /// The metrics of the node.
     pub metrics: Arc<Metrics>,
     /// The group coordinators, which are notified of each new view of the cluster.
@@ -46,7 +46,7 @@ pub struct MetadataApplier {
     /// The newest metadata that has reached this thread. There is a new version, too, when a view with them is published.
     pub images: watch::Sender<Arc<Image>>,
     /// Tells requests and the lifecycle of the broker that the logs are open.
-    pub logs_open: Arc<LogsOpen>,
+    pub logs_open: Arc<LogsOpenFlag>,
 }
 
 /// The result of opening the logs of the node: a text that tells operators which failures acknowledged records survive.
@@ -175,7 +175,7 @@ impl MetadataApplier {
         if self.hosting.configure(&view, &image) {
             for tasks in &self.tasks {
                 // Fails when an earlier signal is still waiting, which has the same effect.
-                let _ = tasks.try_send(TasksSignal::SettingsChanged);
+                let _ = tasks.try_send(PeriodicTasksSignal::SettingsChanged);
             }
         }
         // Before the new logs open: a topic that was created again uses the directory names of the deleted one.
@@ -193,7 +193,7 @@ impl MetadataApplier {
         self.publish_view(&view, view.next(Arc::clone(view.image()), opened));
     }
 
-    fn replace_log(&mut self, finished: FinishedCopy) {
+    fn replace_log(&mut self, finished: FinishedFutureLog) {
         let view = self.published.load_full();
         if let Some(topic) = self.hosting.replace_log(&view, finished, self.clock.monotonic()) {
             self.publish_view(&view, view.next(Arc::clone(view.image()), vec![topic]));

@@ -5,9 +5,11 @@ use std::sync::mpsc::{Receiver, SyncSender};
 use std::sync::{Arc, Mutex};
 
 use api::node::Node;
-use partitions::broker_connections::BrokerRoute;
+use partitions::broker_connections::BrokerConnectOptions;
 use partitions::maintenance::cleaner::{Cleaner, CleanerThreads};
-use partitions::maintenance::periodic_tasks::{PeriodicTasks, SharedTask, TasksSignal, TasksThread};
+use partitions::maintenance::periodic_tasks::{
+    PeriodicTasks, PeriodicTasksSignal, PeriodicTasksThread, SharedTaskDeadline,
+};
 use partitions::maintenance::scrubber::{Scrubber, ScrubberThread};
 use partitions::maintenance::stop_signal::StopSignal;
 use partitions::replication_throttle::Throttle;
@@ -15,7 +17,7 @@ use storage::LogDir;
 
 /// The running threads that work on logs beside requests.
 pub struct LogMaintenanceThreads {
-    tasks: Vec<TasksThread>,
+    tasks: Vec<PeriodicTasksThread>,
     cleaner: CleanerThreads,
     scrubber: ScrubberThread,
 }
@@ -28,8 +30,8 @@ impl LogMaintenanceThreads {
     /// The operating system refuses another thread.
     pub fn start(
         node: &Node,
-        channels: impl Iterator<Item = (SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
-        route: BrokerRoute,
+        channels: impl Iterator<Item = (SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>)>,
+        route: BrokerConnectOptions,
     ) -> io::Result<LogMaintenanceThreads> {
         let (tasks, cleaner) = (tasks_threads(node, channels)?, cleaner_threads(node)?);
         Ok(LogMaintenanceThreads { tasks, cleaner, scrubber: scrubber_thread(node, route)? })
@@ -37,7 +39,7 @@ impl LogMaintenanceThreads {
 
     /// Ends the threads. Must be called before the logs are closed.
     pub fn stop(self) {
-        self.tasks.into_iter().for_each(TasksThread::stop);
+        self.tasks.into_iter().for_each(PeriodicTasksThread::stop);
         self.cleaner.stop();
         self.scrubber.stop();
     }
@@ -46,9 +48,9 @@ impl LogMaintenanceThreads {
 /// Starts a thread for periodic tasks, such as retention, for each log directory.
 fn tasks_threads(
     node: &Node,
-    channels: impl Iterator<Item = (SyncSender<TasksSignal>, Receiver<TasksSignal>)>,
-) -> io::Result<Vec<TasksThread>> {
-    let open_offline = Arc::new(SharedTask::default());
+    channels: impl Iterator<Item = (SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>)>,
+) -> io::Result<Vec<PeriodicTasksThread>> {
+    let open_offline = Arc::new(SharedTaskDeadline::default());
     let start = |(dir, (signals, received)): (&Arc<LogDir>, _)| {
         let control = node.cluster.control.clone();
         let tasks = PeriodicTasks {
@@ -60,7 +62,7 @@ fn tasks_threads(
             clock: node.clock.clone(),
             metrics: Arc::clone(&node.metrics),
         };
-        TasksThread::start(tasks, &node.config.tasks, signals, received)
+        PeriodicTasksThread::start(tasks, &node.config.tasks, signals, received)
     };
     node.partitions.log_dirs.all().iter().zip(channels).map(start).collect()
 }
@@ -81,7 +83,7 @@ fn cleaner_threads(node: &Node) -> io::Result<CleanerThreads> {
 }
 
 /// Starts the thread that checks old segments for damage.
-fn scrubber_thread(node: &Node, route: BrokerRoute) -> io::Result<ScrubberThread> {
+fn scrubber_thread(node: &Node, route: BrokerConnectOptions) -> io::Result<ScrubberThread> {
     ScrubberThread::start(Scrubber {
         interval: node.config.scrub_interval,
         cleaner: node.config.cleaner.clone(),

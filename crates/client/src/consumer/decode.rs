@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use record::{Batch, Limits, Offset, PartitionIndex, Record, Timestamp};
+use record::{Batch, DecompressionLimits, Offset, PartitionIndex, Record, Timestamp};
 
 use super::{ConsumerRecord, Damage};
 
@@ -42,7 +42,7 @@ pub(super) fn decode_batch(
     let mut arena = RecordArena { bytes: Vec::with_capacity(batch.body().len()) };
     let mut parts = Vec::new();
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
-    let limits = Limits::any_ratio();
+    let limits = DecompressionLimits::any_ratio();
     for record in batch.records(&limits, scratch)? {
         let record = record?;
         // Brokers send whole batches, so the first one may begin before the fetch offset.

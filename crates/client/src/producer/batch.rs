@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use record::{
-    BatchBuilder, BatchHeader, Compression, HEADER_LEN, Header, Limits, PartitionIndex, ProducerEpoch, ProducerId,
-    Timestamp, crc32c,
+    BatchBuilder, BatchHeader, Compression, DecompressionLimits, HEADER_LEN, Header, PartitionIndex, ProducerEpoch,
+    ProducerId, Timestamp, crc32c,
 };
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -169,7 +169,7 @@ impl ProducerBatch {
         // The records exist only in encoded form, so they are read back from the built batch.
         self.build();
         let (max_decompressed_bytes, ratio_free_bytes) = (self.full_len, self.full_len);
-        let limits = Limits { max_decompressed_bytes, ratio_free_bytes, ..Limits::default() };
+        let limits = DecompressionLimits { max_decompressed_bytes, ratio_free_bytes, ..DecompressionLimits::default() };
         let parsed = record::Batch::parse(self.bytes()).expect("the producer has built the batch");
         let mut scratch = Vec::new();
         let records = parsed.records(&limits, &mut scratch).expect("the producer has compressed the batch");

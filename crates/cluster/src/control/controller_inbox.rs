@@ -1,6 +1,6 @@
 //! The orders to the thread `controller`.
 
-use controller::{Probe, Request};
+use controller::{ProbeResult, Request};
 use quorum::MemberId;
 use record::BrokerId;
 
@@ -21,11 +21,11 @@ pub enum ControllerOrder {
         answered: ControllerReply,
     },
     /// Passes a message from the controller of another node to this node's controller.
-    Received(Box<quorum::Message>),
+    Received(Box<quorum::RaftMessage>),
     /// Tells this node's controller what became of a message to another one.
     Delivery(DeliveryReport),
     /// Tells this node's controller the result of a probe of another node.
-    Probed(BrokerId, Probe),
+    Probed(BrokerId, ProbeResult),
     /// Sends heartbeats to the other controllers now, because one of them has just started.
     Greeted,
     /// Passes what another node knows of the quorum's members to this node's controller.

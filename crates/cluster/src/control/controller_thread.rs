@@ -8,13 +8,13 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
-use controller::{Answer, Controller, Effects, Now, Probe, ProbeTarget, Request, Ticket};
+use controller::{Answer, Controller, Effects, Now, ProbeResult, ProbeTarget, Request, RequestTicket};
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
 use metadata::records::UserScramCredentialRecord;
 use metadata::{Broker, Intent, LogEnd, Reply, VoterEndpoint};
 use metrics::{Metrics, ThreadEndGuard};
-use partitions::hosting::LogsOpen;
+use partitions::hosting::LogsOpenFlag;
 use partitions::log_dirs::LogDirs;
 use record::BrokerId;
 use security::authentication::ScramUser;
@@ -36,7 +36,7 @@ const QUEUED_MAX: usize = CLIENTS_MAX + 512;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct QuorumState {
     /// The leader, the voters and the progress of the quorum.
-    pub status: quorum::Status,
+    pub status: quorum::QuorumStatus,
     /// `true` if this node has the active controller.
     pub is_active: bool,
     /// The end of the readable metadata log.
@@ -71,7 +71,7 @@ pub struct ControllerDriver {
     /// The state of the quorum for request handlers, which the thread replaces.
     pub state: watch::Sender<Arc<QuorumState>>,
     /// Tells whether the logs of this node are open.
-    pub logs_open: Arc<LogsOpen>,
+    pub logs_open: Arc<LogsOpenFlag>,
     /// The way to the controllers of other nodes.
     pub outgoing: SendToController,
     /// Stops the node because its metadata log failed, for the given reason. Must not block.
@@ -79,7 +79,7 @@ pub struct ControllerDriver {
 }
 
 /// Sends messages to the controllers of other nodes. Must not block.
-pub type SendToController = Box<dyn Fn(Vec<quorum::Message>) + Send>;
+pub type SendToController = Box<dyn Fn(Vec<quorum::RaftMessage>) + Send>;
 
 /// The running thread `controller`, as a handle to stop it.
 pub struct ControllerThread {
@@ -91,7 +91,7 @@ pub struct ControllerThread {
 struct ControllerLoop {
     driver: ControllerDriver,
     hosting: HostingInbox,
-    waiting: HashMap<Ticket, ControllerReply>,
+    waiting: HashMap<RequestTicket, ControllerReply>,
     next_ticket: u64,
     probe_targets: watch::Sender<Vec<ProbeTarget>>,
     /// `true` if the controller has left decisions undone, so that the thread must not wait for orders.
@@ -204,7 +204,7 @@ impl ControllerDriver {
     }
 
     fn decide(&mut self, intent: Intent) -> Result<Reply, ControlError> {
-        self.controller.request(Ticket(0), Request::Change(intent));
+        self.controller.request(RequestTicket(0), Request::Change(intent));
         let effects = self.controller.work(self.now()).map_err(|error| ControlError::Failed(text(&error)))?;
         match effects.answers.into_iter().next() {
             Some((_, Ok(Answer::Change(reply)))) => Ok(reply),
@@ -224,7 +224,7 @@ impl ControllerLoop {
             let mut needs_work = first.is_none();
             // Bounded, so that a steady stream of orders can't keep the controller from its work.
             for order in first.into_iter().chain(orders.try_iter().take(QUEUED_MAX)) {
-                needs_work |= !matches!(order, ControllerOrder::Probed(_, Probe::Answered));
+                needs_work |= !matches!(order, ControllerOrder::Probed(_, ProbeResult::Answered));
                 if self.take(order).is_break() {
                     // All requests that came before the stop are still decided.
                     return self.work(usize::MAX);
@@ -302,7 +302,7 @@ impl ControllerLoop {
             self.answer(vec![(answered, Err(error))]);
             return;
         }
-        let ticket = Ticket(self.next_ticket);
+        let ticket = RequestTicket(self.next_ticket);
         self.next_ticket += 1;
         self.waiting.insert(ticket, answered);
         self.driver.controller.request(ticket, request);
@@ -365,7 +365,7 @@ impl ControllerLoop {
             // Another controller decides soon, but this node won't hear which one.
             let was_active = state.is_active;
             if was_active {
-                let status = quorum::Status { leader: None, ..state.status.clone() };
+                let status = quorum::QuorumStatus { leader: None, ..state.status.clone() };
                 *state = Arc::new(QuorumState { status, is_active: false, log_end: state.log_end });
             }
             was_active

@@ -1,6 +1,6 @@
 //! The answers of the thread `controller`, and the reasons why it did not carry out an order.
 
-use controller::{Answer, Refused};
+use controller::{Answer, RequestError};
 use metadata::Refusal;
 use partitions::error_codes::{DISK_FULL, refusal_code};
 use partitions::log_dirs::NoDirForNewLogs;
@@ -36,13 +36,13 @@ pub enum ControlError {
     Stopping,
 }
 
-impl From<Refused> for ControlError {
-    fn from(refused: Refused) -> ControlError {
+impl From<RequestError> for ControlError {
+    fn from(refused: RequestError) -> ControlError {
         match refused {
-            Refused::Refusal(refusal) => ControlError::Refused(refusal),
-            Refused::NotController => ControlError::NotController,
-            Refused::StorageFull => ControlError::DiskFull,
-            Refused::NotCommitted(reason) => ControlError::Failed(reason),
+            RequestError::Refusal(refusal) => ControlError::Refused(refusal),
+            RequestError::NotController => ControlError::NotController,
+            RequestError::StorageFull => ControlError::DiskFull,
+            RequestError::NotCommitted(reason) => ControlError::Failed(reason),
         }
     }
 }

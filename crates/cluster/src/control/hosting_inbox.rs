@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use controller::Answer;
 use metadata::Image;
-use partitions::hosting::FinishedCopy;
+use partitions::hosting::FinishedFutureLog;
 use record::Uuid;
 
 use super::error::{ControlError, ControllerReply};
@@ -23,7 +23,7 @@ pub struct HostingOrders {
     /// `true` to try again to open the partitions that are offline.
     pub opens_offline: bool,
     /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a failure.
-    pub copies: Vec<(Box<FinishedCopy>, SyncSender<()>)>,
+    pub copies: Vec<(Box<FinishedFutureLog>, SyncSender<()>)>,
     /// `true` to close all logs and end the thread.
     pub stops: bool,
 }

@@ -3,7 +3,7 @@
 use config::{Authorization, STANDARD_AUTHORIZER};
 use metadata::Image;
 use metadata::records::FeatureRange;
-use observer::{Address, Fatal};
+use observer::{ControllerAddress, FatalFetchError};
 use record::BrokerId;
 
 /// The reason why this node can't serve in its cluster.
@@ -42,7 +42,7 @@ pub enum ClusterError {
     Twin(String),
     /// The node can't follow the metadata log any longer.
     #[error(transparent)]
-    Metadata(#[from] Fatal),
+    Metadata(#[from] FatalFetchError),
 }
 
 impl ClusterError {
@@ -67,7 +67,11 @@ impl ClusterError {
 
     /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`. Its controllers would refuse
     /// the registration of this broker, without naming all of these features. The text has a command that asks `controller`.
-    pub fn of_features(image: &Image, supported: &[FeatureRange], controller: &Address) -> Option<ClusterError> {
+    pub fn of_features(
+        image: &Image,
+        supported: &[FeatureRange],
+        controller: &ControllerAddress,
+    ) -> Option<ClusterError> {
         let (mut names, mut higher, mut lower) = (Vec::new(), String::new(), String::new());
         for (name, level) in image.features() {
             let range = supported.iter().find(|range| range.name == *name);
@@ -105,7 +109,7 @@ mod tests {
 
     #[test]
     fn the_error_has_the_command_that_changes_the_features() {
-        let controller = Address { host: "kafka".into(), port: 9093 };
+        let controller = ControllerAddress { host: "kafka".into(), port: 9093 };
         let error = |features: &[(&str, i16)]| {
             let image = Image::restore(Uuid([1; 16]), LogEnd::START, &founding_records(features)).unwrap();
             ClusterError::of_features(&image, &features::ranges(), &controller).map(|error| error.to_string())

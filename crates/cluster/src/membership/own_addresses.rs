@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use config::{Config, Listener, NamedNode};
+use config::{Config, Listener, SeedAddress};
 use metadata::{Endpoint, VoterEndpoint};
 use security::host_names;
 
@@ -67,8 +67,8 @@ pub fn endpoints_for_nodes(config: &Config, addresses: &[SocketAddr]) -> Vec<End
 /// Returns the address of this node in `controller.quorum.voters`. Apache Kafka connects to a voter there, whatever the
 /// voter advertises, so certificates have that name. The node's listener for nodes is bound to `bound`.
 fn name_among_voters(config: &Config, bound: SocketAddr) -> Option<&config::Endpoint> {
-    let voters: Vec<&NamedNode> = config.cluster.named.iter().filter(|node| node.id.is_some()).collect();
-    let is_own = |voter: &&&NamedNode| match config.cluster.node_id {
+    let voters: Vec<&SeedAddress> = config.cluster.named.iter().filter(|node| node.id.is_some()).collect();
+    let is_own = |voter: &&&SeedAddress| match config.cluster.node_id {
         Some(id) => voter.id == Some(id),
         None => OwnAddresses::of(&config.listeners).has(&voter.address),
     };
@@ -158,14 +158,14 @@ fn is_localhost(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use config::{Config, Sources};
+    use config::{Config, StartupSources};
 
     use super::*;
 
     /// Returns the addresses of a node with the configuration file `text`, on the machine `host` with the address 10.0.0.5.
     fn own(text: &str) -> OwnAddresses {
         let file = Some(("f".to_owned(), text.to_owned()));
-        let config = Config::load(&Sources { file, ..Sources::default() }).unwrap().config;
+        let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
         let listeners = config.listeners.into_iter().chain(config.cluster.controller_listeners).collect();
         let ips = ["127.0.0.1", "10.0.0.5", "fd00::5"].map(|ip| ip.parse().unwrap()).to_vec();
         OwnAddresses { listeners, host_name: "host".to_owned(), ips }
@@ -210,7 +210,9 @@ mod tests {
                  controller.quorum.voters={voters}\n"
             );
             let mut config =
-                Config::load(&Sources { file: Some(("f".to_owned(), text)), ..Sources::default() }).unwrap().config;
+                Config::load(&StartupSources { file: Some(("f".to_owned(), text)), ..StartupSources::default() })
+                    .unwrap()
+                    .config;
             config.listeners.extend(config.cluster.controller_listeners.clone());
             let addresses = [9092, 9093].map(|port| SocketAddr::new(bound.parse().unwrap(), port));
             let first = endpoints_for_nodes(&config, &addresses).remove(0);

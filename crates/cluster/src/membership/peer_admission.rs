@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use config::Config;
 use metadata::Image;
-use quorum::Status;
+use quorum::QuorumStatus;
 use record::BrokerId;
 use security::listeners::audience::ListenerAudience;
 
@@ -37,6 +37,26 @@ pub struct ListenerFacts {
     pub has_distant_members: bool,
 }
 
+/// The reason why another node may not use a listener. The text tells its operator what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum PeerRefusal {
+    /// The listener at this address takes only nodes on its own machine.
+    #[error(
+        "the node at {0} takes only nodes on its own machine, because it was started as a single broker: start it \
+         with --cluster"
+    )]
+    OtherMachine(SocketAddr),
+    /// The listener at this address takes no nodes.
+    #[error("the node at {0} takes no other nodes, because it was started as a single broker: start it with --cluster")]
+    SingleBroker(SocketAddr),
+    /// The listener is only for clients.
+    #[error("this port is only for clients: name port {controller_port} in its place")]
+    ClientPort {
+        /// The port of the listener for controllers.
+        controller_port: u16,
+    },
+}
+
 impl AdmittedPeers {
     /// Returns the nodes that may use the listener.
     pub fn of(listening: &ListenerFacts) -> AdmittedPeers {
@@ -53,16 +73,13 @@ impl AdmittedPeers {
     }
 
     /// Refuses a node that has connected from `peer` to the listener at `address`. The text says what to do.
-    pub fn check(self, peer: IpAddr, address: SocketAddr, own: &OwnAddresses) -> Result<(), String> {
-        let who = match self {
-            AdmittedPeers::Open => return Ok(()),
-            AdmittedPeers::ThisMachine if own.is_this_machine(peer) => return Ok(()),
-            AdmittedPeers::ThisMachine => "only nodes on its own machine",
-            AdmittedPeers::Closed => "no other nodes",
-        };
-        Err(format!(
-            "the node at {address} takes {who}, because it was started as a single broker: start it with --cluster"
-        ))
+    pub fn check(self, peer: IpAddr, address: SocketAddr, own: &OwnAddresses) -> Result<(), PeerRefusal> {
+        match self {
+            AdmittedPeers::Open => Ok(()),
+            AdmittedPeers::ThisMachine if own.is_this_machine(peer) => Ok(()),
+            AdmittedPeers::ThisMachine => Err(PeerRefusal::OtherMachine(address)),
+            AdmittedPeers::Closed => Err(PeerRefusal::SingleBroker(address)),
+        }
     }
 }
 
@@ -79,7 +96,7 @@ impl PeerAdmission {
     /// Creates the admission for the listeners of `config`, which are bound to `addresses`. `names_others` says that the settings name
     /// another node. `quorum` has the members that this node has stored: after a restart it must let them in before it knows the
     /// metadata, which come from them.
-    pub fn new(config: &Config, addresses: &[SocketAddr], names_others: bool, quorum: &Status) -> PeerAdmission {
+    pub fn new(config: &Config, addresses: &[SocketAddr], names_others: bool, quorum: &QuorumStatus) -> PeerAdmission {
         let others = quorum.voters.iter().chain(&quorum.learners).map(|replica| &replica.member);
         let mut others = others.filter(|member| member.node != config.node_id);
         let has_distant_members =
@@ -109,7 +126,7 @@ impl PeerAdmission {
 
     /// Refuses another node that has connected from `peer` to the listener with this index, unless this node takes others. The text
     /// says what to do. `image` is the newest cluster metadata.
-    pub fn check(&self, listener: usize, peer: IpAddr, image: &Image) -> Result<(), String> {
+    pub fn check(&self, listener: usize, peer: IpAddr, image: &Image) -> Result<(), PeerRefusal> {
         let mut listening = self.listeners[listener];
         if AdmittedPeers::of(&listening) != AdmittedPeers::Open {
             let mut others = image.brokers().filter(|broker| broker.id != self.node);
@@ -126,12 +143,10 @@ impl PeerAdmission {
 
     /// Refuses a node that looks for its cluster at the listener with this index, if the listener is only for clients. The text names the
     /// port of the right one.
-    pub fn check_audience(&self, listener: usize) -> Result<(), String> {
+    pub fn check_audience(&self, listener: usize) -> Result<(), PeerRefusal> {
         let other = self.listeners.iter().find(|other| other.audience == ListenerAudience::Controllers);
         match other.filter(|_| self.listeners[listener].audience == ListenerAudience::Clients) {
-            Some(other) => {
-                Err(format!("this port is only for clients: name port {} in its place", other.address.port()))
-            }
+            Some(other) => Err(PeerRefusal::ClientPort { controller_port: other.address.port() }),
             None => Ok(()),
         }
     }
@@ -146,7 +161,7 @@ impl PeerAdmission {
 mod tests {
     use metadata::records::KRaftVersionRange;
     use metadata::{Voter, VoterEndpoint};
-    use quorum::Replica;
+    use quorum::QuorumReplica;
     use record::Uuid;
 
     use super::*;
@@ -174,15 +189,19 @@ mod tests {
     #[test]
     fn a_restarted_member_lets_the_others_in_before_it_has_metadata() {
         let file = Some(("f".to_owned(), "listeners=PLAINTEXT://0.0.0.0:9092\n".to_owned()));
-        let config = Config::load(&config::Sources { file, ..config::Sources::default() }).unwrap().config;
+        let config =
+            Config::load(&config::StartupSources { file, ..config::StartupSources::default() }).unwrap().config;
         let member = |node, host: &str| {
             let endpoint = VoterEndpoint { listener: "PLAINTEXT".into(), host: host.into(), port: 9092 };
             let kraft_versions = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };
             let (node, directory) = (BrokerId(node), Uuid([1; 16]));
-            Replica { member: Voter { node, directory, endpoints: vec![endpoint], kraft_versions }, log_end: None }
+            QuorumReplica {
+                member: Voter { node, directory, endpoints: vec![endpoint], kraft_versions },
+                log_end: None,
+            }
         };
-        let is_open = |voters: Vec<Replica>| {
-            let quorum = Status { voters, ..Status::default() };
+        let is_open = |voters: Vec<QuorumReplica>| {
+            let quorum = QuorumStatus { voters, ..QuorumStatus::default() };
             let admission = PeerAdmission::new(&config, &["0.0.0.0:9092".parse().unwrap()], false, &quorum);
             admission.check(0, [192, 0, 2, 1].into(), &Image::default()).is_ok()
         };
@@ -203,7 +222,7 @@ mod tests {
         ] {
             let checked = admitted.check(peer, address, &own);
             assert_eq!(checked.is_err(), refusal.is_some(), "{admitted:?} {peer}");
-            if let (Err(text), Some(refusal)) = (checked, refusal) {
+            if let (Err(text), Some(refusal)) = (checked.map_err(|error| error.to_string()), refusal) {
                 assert!(text.contains(refusal) && text.ends_with("start it with --cluster"), "{text}");
             }
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use metadata::decide::RegisterBroker;
 use metadata::{Broker, Endpoint, Image, Voter};
-use quorum::Status;
+use quorum::QuorumStatus;
 use record::{BrokerId, Uuid};
 
 use super::join_decision::{Address, JoinError, JoiningNode, Member, admit};
@@ -35,7 +35,7 @@ impl PendingNodes {
         &self,
         joining: &JoiningNode<'_>,
         image: &Image,
-        quorum: &Status,
+        quorum: &QuorumStatus,
         now: Duration,
     ) -> Result<BrokerId, JoinError> {
         // Held until the node is listed, so that two nodes that join at once get different ids.
@@ -85,7 +85,7 @@ impl PendingNode {
 
 /// Returns a node that is only a controller. It sends no heartbeats, so it counts as alive while it answers in the
 /// `quorum`, unless the new node has its address: then it is the same one, which has lost its disk.
-fn controller<'a>(member: &'a Voter, joining: &JoiningNode<'_>, quorum: &Status) -> Member<'a> {
+fn controller<'a>(member: &'a Voter, joining: &JoiningNode<'_>, quorum: &QuorumStatus) -> Member<'a> {
     let address = member.endpoints.first().map(|endpoint| Address { host: &endpoint.host, port: endpoint.port });
     let address = address.unwrap_or(Address { host: "", port: 0 });
     let directories = std::slice::from_ref(&member.directory);

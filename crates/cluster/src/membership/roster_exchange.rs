@@ -14,7 +14,7 @@ use config::Config;
 use host::Disk;
 use metadata::Voter;
 use net::outgoing::{Address, ConnectOptions, Connection, LinkFailure, greeting_refusal};
-use quorum::{Roster, Verdict};
+use quorum::{Roster, RosterVerdict};
 use record::Uuid;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -157,14 +157,14 @@ impl RosterExchange {
         let own = self.roster();
         let place = |member: &Voter| addresses(&member.endpoints, &self.listener).first().map(Address::to_string);
         let error = match own.judge(theirs) {
-            Verdict::Current => return true,
+            RosterVerdict::Current => return true,
             // A new member has no metadata by which it could tell a roster from before it joined.
-            Verdict::Forgotten if own.voters.is_empty() => return true,
+            RosterVerdict::Forgotten if own.voters.is_empty() => return true,
             // A controller that was removed while it runs has no clients and no say.
-            Verdict::Forgotten if !self.origin.has_broker && !own.standing.has_leader => return false,
-            Verdict::Outdated | Verdict::Forgotten => ClusterError::Outdated(theirs.own.node),
-            Verdict::Displaced => ClusterError::Twin(theirs.member(own.id()).and_then(place).unwrap_or_default()),
-            Verdict::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
+            RosterVerdict::Forgotten if !self.origin.has_broker && !own.standing.has_leader => return false,
+            RosterVerdict::Outdated | RosterVerdict::Forgotten => ClusterError::Outdated(theirs.own.node),
+            RosterVerdict::Displaced => ClusterError::Twin(theirs.member(own.id()).and_then(place).unwrap_or_default()),
+            RosterVerdict::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
         };
         self.errors.send_if_modified(|known| {
             let is_first = known.is_none();

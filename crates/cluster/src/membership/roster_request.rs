@@ -2,7 +2,7 @@
 
 use metadata::{Voter, VoterEndpoint};
 use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection};
-use quorum::{Roster, Standing};
+use quorum::{MemberSyncState, Roster};
 use record::{BrokerId, Uuid};
 use wire::messages::broker_registration::Listener;
 use wire::messages::node_state::{Controller, NodeStateRequest, NodeStateResponse};
@@ -110,7 +110,7 @@ fn sketch(response: &NodeStateResponse<'_>, address: &Address, asker: BrokerId) 
         own,
         first_directory: response.directory_id,
         voters: response.controllers.iter().map(voter).collect(),
-        standing: Standing { applied, has_leader, is_settled: true, ..Standing::default() },
+        standing: MemberSyncState { applied, has_leader, is_settled: true, ..MemberSyncState::default() },
         ..Roster::default()
     }
 }

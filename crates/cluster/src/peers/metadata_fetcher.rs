@@ -15,7 +15,10 @@ use config::Authorization;
 use host::Clock;
 use metadata::{Image, LogEnd};
 use net::outgoing::{Address, CallError, Connection, ResponseFrame};
-use observer::{Answer, Fatal, FetchAnswer, FetchPosition, Leader, Observer, Progress, SnapshotAnswer, Wanted};
+use observer::{
+    FatalFetchError, FetchAnswer, FetchResult, FetchTarget, ImageUpdate, NextMetadataFetch, Observer, ReportedLeader,
+    SnapshotAnswer,
+};
 use partitions::internal_topics::METADATA_TOPIC_ID;
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use tokio::sync::watch;
@@ -136,7 +139,7 @@ impl MetadataFetcherTask {
                 Ok((_, response)) => self.receive(&position, response),
                 Err(error) => {
                     self.silence.reason = error.to_string();
-                    self.follower.observer.receive(&Answer::Nothing, self.clock.monotonic())
+                    self.follower.observer.receive(&FetchResult::Nothing, self.clock.monotonic())
                 }
             };
             // After a failure the next request gets a new connection.
@@ -155,7 +158,7 @@ impl MetadataFetcherTask {
     async fn ask(
         &self,
         open: Option<Connection>,
-        position: &FetchPosition,
+        position: &NextMetadataFetch,
     ) -> Result<(Connection, ResponseFrame), CallError> {
         let address = address(&position.controller);
         let connection = match open.filter(|open| open.is_open() && *open.address() == address) {
@@ -164,10 +167,10 @@ impl MetadataFetcherTask {
         };
         let cluster = self.peers.0.cluster.to_string();
         let response = match position.wanted {
-            Wanted::Log { end, high_watermark } => {
+            FetchTarget::Log { end, high_watermark } => {
                 connection.call(&self.fetch(&cluster, position.leader_epoch, end, high_watermark)).await
             }
-            Wanted::Snapshot { id, position: from } => {
+            FetchTarget::Snapshot { id, position: from } => {
                 connection.call(&self.fetch_snapshot(&cluster, position.leader_epoch, id, from)).await
             }
         };
@@ -226,25 +229,29 @@ impl MetadataFetcherTask {
         }
     }
 
-    fn receive(&mut self, position: &FetchPosition, response: &ResponseFrame) -> Result<Progress, Fatal> {
+    fn receive(
+        &mut self,
+        position: &NextMetadataFetch,
+        response: &ResponseFrame,
+    ) -> Result<ImageUpdate, FatalFetchError> {
         let now = self.clock.monotonic();
         let observer = &mut self.follower.observer;
         let unreadable = match position.wanted {
-            Wanted::Log { .. } => match response.read::<FetchResponse<'_>>() {
-                Ok(response) => return observer.receive(&Answer::Fetch(fetched(&response)), now),
+            FetchTarget::Log { .. } => match response.read::<FetchResponse<'_>>() {
+                Ok(response) => return observer.receive(&FetchResult::Fetch(fetched(&response)), now),
                 Err(error) => error,
             },
-            Wanted::Snapshot { .. } => match response.read::<FetchSnapshotResponse<'_>>() {
-                Ok(response) => return observer.receive(&Answer::Snapshot(downloaded(&response)), now),
+            FetchTarget::Snapshot { .. } => match response.read::<FetchSnapshotResponse<'_>>() {
+                Ok(response) => return observer.receive(&FetchResult::Snapshot(downloaded(&response)), now),
                 Err(error) => error,
             },
         };
         self.silence.reason = unreadable.to_string();
-        observer.receive(&Answer::Nothing, now)
+        observer.receive(&FetchResult::Nothing, now)
     }
 
     /// Carries out the effects of a response that came over `connection`. Fails if the node can't serve in the cluster.
-    fn carry_out(&mut self, progress: Progress, connection: Option<&Connection>) -> Result<(), ClusterError> {
+    fn carry_out(&mut self, progress: ImageUpdate, connection: Option<&Connection>) -> Result<(), ClusterError> {
         if let Some(setback) = &progress.setback {
             tracing::debug!(%setback, "asking again for the metadata log");
             if connection.is_some() {
@@ -308,17 +315,17 @@ impl MetadataFetcherTask {
     /// Gives request handlers the state of the quorum, as far as this node knows it.
     fn publish_state(&self, image: &Image) {
         let observer = &self.follower.observer;
-        let status = quorum::Status {
+        let status = quorum::QuorumStatus {
             leader: observer.controller().map(|(node, _)| node),
             epoch: observer.next_request().leader_epoch,
             high_watermark: image.end().offset,
-            ..quorum::Status::default()
+            ..quorum::QuorumStatus::default()
         };
         self.follower.state.send_replace(Arc::new(QuorumState { status, is_active: false, log_end: image.end() }));
     }
 }
 
-fn address(controller: &observer::Address) -> Address {
+fn address(controller: &observer::ControllerAddress) -> Address {
     Address { host: controller.host.to_string(), port: controller.port }
 }
 
@@ -334,11 +341,11 @@ fn fetched<'r>(response: &FetchResponse<'r>) -> FetchAnswer<'r> {
     let leader = &partition.current_leader;
     let endpoint = response.node_endpoints.iter().find(|endpoint| endpoint.node_id == leader.leader_id);
     let address = endpoint.and_then(|endpoint| {
-        Some(observer::Address { host: endpoint.host.into(), port: u16::try_from(endpoint.port).ok()? })
+        Some(observer::ControllerAddress { host: endpoint.host.into(), port: u16::try_from(endpoint.port).ok()? })
     });
     FetchAnswer {
         error_code: error_code.0,
-        leader: Leader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
+        leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
         high_watermark: Offset(partition.high_watermark),
         diverging_epoch: end(partition.diverging_epoch.end_offset, partition.diverging_epoch.epoch),
         snapshot_id: end(partition.snapshot_id.end_offset, partition.snapshot_id.epoch),
@@ -351,10 +358,11 @@ fn downloaded<'r>(response: &FetchSnapshotResponse<'r>) -> SnapshotAnswer<'r> {
     let error_code = if response.error_code.is_none() { partition.error_code } else { response.error_code };
     let leader = &partition.current_leader;
     let endpoint = response.node_endpoints.iter().find(|endpoint| endpoint.node_id == leader.leader_id);
-    let address = endpoint.map(|endpoint| observer::Address { host: endpoint.host.into(), port: endpoint.port });
+    let address =
+        endpoint.map(|endpoint| observer::ControllerAddress { host: endpoint.host.into(), port: endpoint.port });
     SnapshotAnswer {
         error_code: error_code.0,
-        leader: Leader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
+        leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
         id: LogEnd {
             offset: Offset(partition.snapshot_id.end_offset),
             epoch: LeaderEpoch(partition.snapshot_id.epoch),

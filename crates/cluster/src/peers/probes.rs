@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use controller::{PROBE_INTERVAL, Probe, ProbeTarget, ProbedListeners};
+use controller::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};
 use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection};
 use record::BrokerId;
 use security::security_protocol::protocol_of;
@@ -89,7 +89,8 @@ impl Prober {
     async fn count_intervals(&self) {
         loop {
             sleep(PROBE_INTERVAL).await;
-            let probe = if self.has_answered.swap(false, Relaxed) { Probe::Answered } else { Probe::Unanswered };
+            let probe =
+                if self.has_answered.swap(false, Relaxed) { ProbeResult::Answered } else { ProbeResult::Unanswered };
             self.control.probed(self.node, probe);
             self.interval_began.notify_one();
         }
@@ -125,7 +126,7 @@ impl Prober {
 
     /// Sends a request in each interval until the connection ends. Returns `true` if the other side has closed it.
     async fn ask_until_closed(&self, connection: &Connection) -> bool {
-        self.control.probed(self.node, Probe::Answered);
+        self.control.probed(self.node, ProbeResult::Answered);
         let request = ApiVersionsRequest::default();
         loop {
             self.has_answered.store(true, Relaxed);
@@ -152,7 +153,7 @@ impl Prober {
             }
             if refusals == REFUSALS {
                 self.has_answered.store(false, Relaxed);
-                self.control.probed(self.node, Probe::Refused);
+                self.control.probed(self.node, ProbeResult::Refused);
                 break;
             }
         }

@@ -82,16 +82,16 @@ fn voters(state: &QuorumState) -> impl Iterator<Item = BrokerId> {
 #[cfg(test)]
 mod tests {
     use metadata::Voter;
-    use quorum::{Replica, Status};
+    use quorum::{QuorumReplica, QuorumStatus};
 
     use super::*;
 
     /// Returns the active controller, the age of the metadata in seconds and the silent voters, as node `own` knows
     /// them after 10 s. Node 1 leads the nodes 1 to `voters`; each of `messages` is a sender and a second.
     fn after(own: i32, voters: i32, messages: &[(i32, u64)]) -> (Option<i32>, u64, Vec<i32>) {
-        let voter = |id| Replica { member: Voter { node: BrokerId(id), ..Voter::default() }, log_end: None };
+        let voter = |id| QuorumReplica { member: Voter { node: BrokerId(id), ..Voter::default() }, log_end: None };
         let leader = Some(BrokerId(1));
-        let status = Status { leader, voters: (1..=voters).map(voter).collect(), ..Status::default() };
+        let status = QuorumStatus { leader, voters: (1..=voters).map(voter).collect(), ..QuorumStatus::default() };
         let state = Arc::new(QuorumState { status, is_active: own == 1, ..QuorumState::default() });
         let mut contact = QuorumContact::default();
         for &(from, second) in messages {

@@ -49,7 +49,7 @@ pub struct RaftTransport {
 struct MemberQueue {
     link: Arc<Link>,
     addresses: Vec<Address>,
-    messages: mpsc::Sender<quorum::Message>,
+    messages: mpsc::Sender<quorum::RaftMessage>,
 }
 
 impl RaftTransport {
@@ -58,7 +58,7 @@ impl RaftTransport {
     }
 
     /// Queues messages for their receivers.
-    pub(super) fn send(&self, messages: Vec<quorum::Message>) {
+    pub(super) fn send(&self, messages: Vec<quorum::RaftMessage>) {
         let mut members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         for message in messages {
             let to = MemberId::from(message.to());
@@ -103,7 +103,7 @@ impl RaftTransport {
 }
 
 /// Delivers the queued messages for one member, until the transport is dropped.
-async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued: mpsc::Receiver<quorum::Message>) {
+async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued: mpsc::Receiver<quorum::RaftMessage>) {
     while let Some(first) = queued.recv().await {
         let mut messages = vec![first];
         while let Ok(next) = queued.try_recv() {
@@ -120,9 +120,9 @@ async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued:
     }
 }
 
-async fn deliver_together(sender: &SendingNode, to: MemberId, link: &Link, messages: &[quorum::Message]) -> bool {
+async fn deliver_together(sender: &SendingNode, to: MemberId, link: &Link, messages: &[quorum::RaftMessage]) -> bool {
     let member = |id: MemberId| Member { node_id: id.node.0, directory_id: id.directory };
-    let encoded: Vec<Vec<u8>> = messages.iter().map(quorum::Message::encode).collect();
+    let encoded: Vec<Vec<u8>> = messages.iter().map(quorum::RaftMessage::encode).collect();
     let request = QuorumMessagesRequest {
         cluster_id: sender.cluster,
         protocol_version: PROTOCOL_VERSION,

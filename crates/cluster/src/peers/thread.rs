@@ -4,7 +4,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
-use net::outgoing::{Backoff, ConnectOptions, Greeting, LinkOptions, Links};
+use net::outgoing::{Backoff, ConnectOptions, LinkOptions, Links, NodeGreeting};
 use record::BrokerId;
 use tokio::runtime::Builder;
 use tokio::sync::{oneshot, watch};
@@ -63,8 +63,8 @@ impl Peers {
         if let Some(own) = self.0.own.get() {
             handle.spawn(address_update::announce(self.clone(), own.clone()));
         }
-        if let Some(introducer) = self.introducer() {
-            handle.spawn(Arc::clone(introducer).keep_calling(self.0.connect.clone()));
+        if let Some(roster_exchange) = self.roster_exchange() {
+            handle.spawn(Arc::clone(roster_exchange).keep_calling(self.0.connect.clone()));
         }
         if let Some(controller) = self.0.controller.get() {
             handle.spawn(self.clone().register_controller(controller.clone()));
@@ -143,17 +143,17 @@ impl Peers {
 
     /// Returns the first exchange on a connection to a controller, which refuses nodes of other clusters. `None` if the controllers are those
     /// of Apache Kafka, which don't know the request.
-    fn greeting(&self) -> Option<Greeting> {
-        let introducer = Arc::clone(self.introducer()?);
+    fn greeting(&self) -> Option<NodeGreeting> {
+        let roster_exchange = Arc::clone(self.roster_exchange()?);
         Some(Arc::new(move |connection, expected| {
-            let introducer = Arc::clone(&introducer);
-            Box::pin(async move { introducer.greet(&connection, expected).await })
+            let roster_exchange = Arc::clone(&roster_exchange);
+            Box::pin(async move { roster_exchange.greet(&connection, expected).await })
         }))
     }
 
     /// Returns the greeting for the active controller. It also notes the versions of the controller's APIs: during an upgrade they may be
     /// older than this node's, and clients must use only versions that both have.
-    fn greeting_of_active(&self) -> Option<Greeting> {
+    fn greeting_of_active(&self) -> Option<NodeGreeting> {
         let (greet, apis) = (self.greeting()?, self.0.controllers_apis.clone());
         Some(Arc::new(move |connection, node| {
             let (greeted, apis) = (greet(Arc::clone(&connection), node), apis.clone());
@@ -190,11 +190,11 @@ fn endpoints_of(state: &QuorumState, node: BrokerId, listener: &str) -> Option<A
 #[cfg(test)]
 mod tests {
     use arc_swap::ArcSwap;
-    use config::Cluster;
+    use config::ClusterConfig;
     use host::Clock;
     use metadata::decide::RegisterBroker;
-    use net::outgoing::Protection;
-    use observer::Timing;
+    use net::outgoing::ClientSecurity;
+    use observer::LifecycleTimeouts;
     use record::Uuid;
     use tokio::sync::watch;
 
@@ -232,7 +232,7 @@ mod tests {
         let (published, clock) = (Arc::new(ArcSwap::from_pointee(View::default())), Clock::real());
         let lifecycle = BrokerLifecycle {
             registration: registration(),
-            timing: Timing::default(),
+            timing: LifecycleTimeouts::default(),
             doubts: Default::default(),
             clock: clock.clone(),
             images,
@@ -240,8 +240,8 @@ mod tests {
             replicas: ReplicaDirs { dirs: Arc::new(LogDirs::none()), published: Arc::clone(&published) },
             led: LedPartitions { queue: IsrChangeQueue::default(), published, max_lag: Duration::from_secs(30), clock },
         };
-        let connecting = PeerConnectOptions { protection: Protection::default(), listener: "PLAINTEXT".to_owned() };
-        let peers = Peers::new(BrokerId(1), Uuid([1; 16]), connecting, &Cluster::default().times, quorum);
+        let connecting = PeerConnectOptions { protection: ClientSecurity::default(), listener: "PLAINTEXT".to_owned() };
+        let peers = Peers::new(BrokerId(1), Uuid([1; 16]), connecting, &ClusterConfig::default().times, quorum);
         peers.start().unwrap();
         peers.set_lifecycle(lifecycle);
         peers.leave(true);

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use access::{Hosts, Resource};
+use access::{AclHosts, Resource};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{
     AccessQuestion, Acl, AclFilter, Admin, CallError, ErrorCode, Operation, Outcomes, Pattern, PatternFilter,
@@ -164,9 +164,9 @@ fn operation() -> impl TypedValueParser<Value = Operation> {
 
 /// Checks that an ACL with this host can ever apply.
 fn hosts(text: &str) -> Result<String, InvalidInput> {
-    match Hosts::parse(text) {
-        Hosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
-        Hosts::Any | Hosts::Range { .. } => Ok(text.to_owned()),
+    match AclHosts::parse(text) {
+        AclHosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
+        AclHosts::Any | AclHosts::Range { .. } => Ok(text.to_owned()),
     }
 }
 

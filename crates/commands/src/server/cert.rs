@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use host::{Clock, Disk};
 use serde_json::json;
-use tls::{Authority, Certificate, ClientCertificate, Name, Server};
+use tls::{Authority, Certificate, ClientCertificate, Server, SubjectAltName};
 
 use crate::connection::options::ConnectionArgs;
 use crate::failure::CommandError;
@@ -225,7 +225,7 @@ fn show(args: &CertShowArgs, disk: &Disk, now_ms: i64, output: OutputFormat) -> 
 }
 
 fn print(kind: &str, certificate: &Certificate, now_ms: i64, output: OutputFormat) -> Result<(), CommandError> {
-    let names: Vec<String> = certificate.names.iter().map(Name::to_string).collect();
+    let names: Vec<String> = certificate.names.iter().map(SubjectAltName::to_string).collect();
     let names = if names.is_empty() { String::new() } else { format!("\n  for          {}", names.join(", ")) };
     let left = match certificate.days_left(now_ms) {
         days @ 0.. => format!("{} left", plural(days.unsigned_abs(), "day")),
@@ -244,7 +244,7 @@ fn described(kind: &str, certificate: &Certificate, now_ms: i64) -> serde_json::
     json!({
         "certificate": kind,
         "subject": certificate.subject,
-        "names": certificate.names.iter().map(Name::to_string).collect::<Vec<_>>(),
+        "names": certificate.names.iter().map(SubjectAltName::to_string).collect::<Vec<_>>(),
         "valid_until": certificate.end_date(),
         "days_left": certificate.days_left(now_ms),
         "fingerprint": certificate.fingerprint.to_string(),

@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use broker::{LogLevels, Options, ScramUser, ServeTls};
+use broker::{LogLevels, Options, ScramUser, ServeCertificateOptions};
 use clap::builder::BoolishValueParser;
 use client::Password;
 use host::Rng;
-use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramAddition};
+use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramBootstrapUser};
 
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
@@ -114,8 +114,8 @@ impl BrokerArgs {
     /// With `--env`: the value of a variable with a setting isn't UTF-8. A password can't be read, or a user can't be added.
     pub fn options(self, connect: &ConnectionArgs, log_levels: LogLevels) -> Result<Options, CommandError> {
         let tls = match (self.tls_cert, self.tls_key) {
-            (Some(certificate), Some(key)) => Some(ServeTls::Files { certificate, key }),
-            _ => self.tls.then_some(ServeTls::Private { anyone: self.tls_anyone }),
+            (Some(certificate), Some(key)) => Some(ServeCertificateOptions::Files { certificate, key }),
+            _ => self.tls.then_some(ServeCertificateOptions::Private { anyone: self.tls_anyone }),
         };
         Ok(Options {
             config_file: self.config,
@@ -145,7 +145,7 @@ impl BrokerArgs {
 /// Reads a user of `--add-scram`, with the password that it names. No error has the password.
 fn first_user(text: &str) -> Result<ScramUser, CommandError> {
     let refused = |error| CommandError::usage(format!("--add-scram: {error}"));
-    let added: ScramAddition = text.parse().map_err(refused)?;
+    let added: ScramBootstrapUser = text.parse().map_err(refused)?;
     let password = match &added.source {
         PasswordSource::Text(password) => password.clone(),
         PasswordSource::File(file) => password::read(Path::new(file))?,

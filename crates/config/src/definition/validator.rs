@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-pub use self::ConfigType as Kind;
 use crate::definition::key_support::ValueRejection;
 
 /// The type of a configuration key's values, with its number in DescribeConfigs (KIP-569).

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use metadata::Refusal;
 use regex::{Regex, RegexBuilder};
 
-pub use self::ClientProperty as Subject;
 use crate::definition::key::{ConfigKey, UpdateMode, int, list};
 
 /// All configuration keys that a subscription to client metrics has in Kafka 4.3 (KIP-714).

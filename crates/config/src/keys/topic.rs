@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use metadata::Refusal;
 use record::{Compression, TimestampType};
 
-pub use self::CleanupPolicy as Cleanup;
 use crate::definition::key::{ConfigKey, UpdateMode, double, flag, int, list, long, text};
 use crate::definition::unsupported_reasons::NO_REMOTE;
 use crate::definition::validator::Validator;

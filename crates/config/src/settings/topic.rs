@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use record::{Compression, Encoding, TimestampType};
-use storage::{CompactionRules, LogConfig};
+use record::{Compression, CompressionSetting, TimestampType};
+use storage::{CompactionSettings, LogConfig};
 
 use super::replication::ThrottledReplicas;
 
@@ -57,7 +57,7 @@ pub struct TopicConfig {
     pub cleanup: CleanupPolicy,
     /// The times that decide when a compacted topic loses records (`min.compaction.lag.ms`, `max.compaction.lag.ms`,
     /// `delete.retention.ms`).
-    pub compaction: CompactionRules,
+    pub compaction: CompactionSettings,
     /// The dirty part of a log above which it is compacted, between 0 and 1 (`min.cleanable.dirty.ratio`).
     pub min_dirty_ratio: f64,
     /// The time in milliseconds after which a log forgets an inactive idempotent producer (`producer.id.expiration.ms`, a key of
@@ -92,7 +92,7 @@ impl Default for TopicConfig {
             segment_ms: 7 * DAY_MS,
             segment_jitter_ms: 0,
             cleanup: CleanupPolicy::default(),
-            compaction: CompactionRules { min_lag_ms: 0, max_lag_ms: i64::MAX, delete_retention_ms: DAY_MS },
+            compaction: CompactionSettings { min_lag_ms: 0, max_lag_ms: i64::MAX, delete_retention_ms: DAY_MS },
             min_dirty_ratio: 0.5,
             producer_id_expiration_ms: DAY_MS,
             retention_ms: 7 * DAY_MS,
@@ -103,14 +103,14 @@ impl Default for TopicConfig {
 
 impl TopicConfig {
     /// Returns the compression and level with which the broker stores batches; `None` if they keep the producer's compression.
-    pub fn encoding(&self) -> Option<Encoding> {
+    pub fn encoding(&self) -> Option<CompressionSetting> {
         let compression = self.compression?;
         let level = match compression {
             Compression::Gzip => self.gzip_level,
             Compression::Zstd => Some(self.zstd_level),
             Compression::None | Compression::Snappy | Compression::Lz4 => None,
         };
-        Some(Encoding { compression, level })
+        Some(CompressionSetting { compression, level })
     }
 
     /// Returns the part of the topic's settings that its logs need. Without the policy `delete`, the logs have no retention

@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
-use metadata::decide::ReplaceSuspects;
+use metadata::decide::ReplaceSuspectedBrokers;
 use metadata::{Intent, LogEnd, Reply};
-use quorum::{Message, StepError};
+use quorum::{RaftMessage, RaftMessageError};
 use record::BrokerId;
 use record::planted::{self, Bug};
 
 use super::{Controller, Effects, Now, TICK, check_epoch};
 use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
-use crate::failure_detection::probe::{Probe, ProbeTarget};
-use crate::request::{Answer, Refused, Request};
+use crate::failure_detection::probe::{ProbeResult, ProbeTarget};
+use crate::request::{Answer, Request, RequestError};
 
 impl Controller {
     /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the
@@ -41,7 +41,7 @@ impl Controller {
     }
 
     /// Passes a message from another controller to the quorum. [`Controller::work`] must follow.
-    pub fn receive(&mut self, message: Message, now: Now) -> Result<(), StepError> {
+    pub fn receive(&mut self, message: RaftMessage, now: Now) -> Result<(), RaftMessageError> {
         let sender = message.from().node;
         self.detector.heard(sender, now.monotonic);
         if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender)
@@ -62,10 +62,10 @@ impl Controller {
     }
 
     /// Takes the result of a probe of `node`. [`Controller::work`] must follow, unless the node has answered.
-    pub fn probed(&mut self, node: BrokerId, probe: Probe, now: Now) {
+    pub fn probed(&mut self, node: BrokerId, probe: ProbeResult, now: Now) {
         self.detector.probed(node, probe, &self.quorum.image(), now.monotonic);
         // A refusal counts only from a node that has answered before.
-        if probe == Probe::Refused && self.detector.refuses(node) {
+        if probe == ProbeResult::Refused && self.detector.refuses(node) {
             self.failover.refused(node, &mut self.quorum, &self.detector, now.monotonic);
         }
     }
@@ -88,7 +88,7 @@ impl Controller {
 
     /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster
     /// metadata.
-    fn answer_at_once(&mut self, request: &Request, now: Now) -> Result<Option<Answer>, Refused> {
+    fn answer_at_once(&mut self, request: &Request, now: Now) -> Result<Option<Answer>, RequestError> {
         let image = self.quorum.image();
         match request {
             Request::Heartbeat(heartbeat) => {
@@ -121,8 +121,8 @@ impl Controller {
         }
         let suspects = self.replaced.0.clone();
         // After a failure, such as a full disk, the end of the session takes care of the partitions.
-        let changed = self.change(&Intent::ReplaceSuspects(ReplaceSuspects { suspects }), now);
-        let Ok((Reply::ReplaceSuspects(partitions), Some(end))) = changed else { return None };
+        let changed = self.change(&Intent::ReplaceSuspectedBrokers(ReplaceSuspectedBrokers { suspects }), now);
+        let Ok((Reply::ReplaceSuspectedBrokers(partitions), Some(end))) = changed else { return None };
         // The change itself is no reason to look again.
         self.replaced.1 = end;
         for &broker in &self.replaced.0 {

@@ -10,7 +10,7 @@ use metadata::features::WHOLE_SESSION;
 use metadata::{Broker, Image};
 use record::BrokerId;
 
-use super::probe::Probe;
+use super::probe::ProbeResult;
 
 /// The number of unanswered probes in a row from which on a node is not known to run.
 const DOUBT: u32 = 2;
@@ -49,15 +49,17 @@ impl FailureDetector {
     }
 
     /// Takes the result of a probe. `image` tells how many brokers there are.
-    pub(crate) fn probed(&mut self, node: BrokerId, probe: Probe, image: &Image, now: Duration) {
+    pub(crate) fn probed(&mut self, node: BrokerId, probe: ProbeResult, image: &Image, now: Duration) {
         let next = match (probe, self.nodes.get(&node)) {
-            (Probe::Answered, _) => NodeLiveness::Trusted { unanswered: 0 },
+            (ProbeResult::Answered, _) => NodeLiveness::Trusted { unanswered: 0 },
             // A node that has never answered may lie behind a firewall, and stays unknown.
-            (Probe::Refused, Some(_)) => NodeLiveness::Refusing { since: now },
-            (Probe::Unanswered, Some(&NodeLiveness::Trusted { unanswered })) => match unanswered.saturating_add(1) {
-                unanswered if self.is_too_long(unanswered, image) => NodeLiveness::Silent,
-                unanswered => NodeLiveness::Trusted { unanswered },
-            },
+            (ProbeResult::Refused, Some(_)) => NodeLiveness::Refusing { since: now },
+            (ProbeResult::Unanswered, Some(&NodeLiveness::Trusted { unanswered })) => {
+                match unanswered.saturating_add(1) {
+                    unanswered if self.is_too_long(unanswered, image) => NodeLiveness::Silent,
+                    unanswered => NodeLiveness::Trusted { unanswered },
+                }
+            }
             _ => return,
         };
         self.nodes.insert(node, next);

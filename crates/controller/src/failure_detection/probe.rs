@@ -1,6 +1,6 @@
 //! Probes: small requests by which each voter learns whether the processes of other nodes run.
 //!
-//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`Probe`] for it. An event loop
+//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`ProbeResult`] for it. An event loop
 //! of the other node answers, so a probe waits for no disk and no decision on either side.
 
 use std::time::Duration;
@@ -13,7 +13,7 @@ pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The result of probing a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Probe {
+pub enum ProbeResult {
     /// The node has answered.
     Answered,
     /// The node has not answered for one [`PROBE_INTERVAL`]. A longer stall of the prober counts as one interval.

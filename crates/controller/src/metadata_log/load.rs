@@ -4,11 +4,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use record::{Batch, Offset, batches};
 
 use super::file_names::{DIR, checkpoint_path, parse_checkpoint, parse_segment, segment_path};
-use super::segments::{Checkpoint, RetainedSegments, Segment, voters_in};
+use super::segments::{CheckpointFile, RetainedSegments, Segment, voters_in};
 
 /// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged end, and ignores
 /// a damaged checkpoint.
@@ -32,8 +32,8 @@ pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<RetainedSegments> {
         let bytes = disk.read(&path)?;
         if is_whole(&bytes) {
             let voters = Batch::parse(&bytes).ok().and_then(|first| voters_in(&first)).unwrap_or_default();
-            let (file, len) = (Arc::new(disk.open(&path, Open::Read)?), bytes.len() as u64);
-            retained.restore(Checkpoint { end, file, len });
+            let (file, len) = (Arc::new(disk.open(&path, OpenMode::Read)?), bytes.len() as u64);
+            retained.restore(CheckpointFile { end, file, len });
             retained.note_voters(end.offset, voters);
         }
     }
@@ -49,7 +49,7 @@ fn is_whole(bytes: &[u8]) -> bool {
 fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut RetainedSegments) -> io::Result<()> {
     let path = segment_path(dir, base);
     let bytes = disk.read(&path)?;
-    let file = disk.open(&path, Open::ReadWrite)?;
+    let file = disk.open(&path, OpenMode::ReadWrite)?;
     retained.segments.push(Segment::empty(base, Arc::new(file)));
     for batch in batches(&bytes) {
         match batch {

@@ -11,7 +11,7 @@ use super::file_names::{checkpoint_name, segment_name};
 
 /// A checkpoint file: the whole cluster metadata at one end of the log.
 #[derive(Debug, Clone)]
-pub struct Checkpoint {
+pub struct CheckpointFile {
     /// The end of the log whose records the checkpoint adds up. Kafka's protocol calls it the id of the snapshot.
     pub end: LogEnd,
     /// The open file.
@@ -22,11 +22,11 @@ pub struct Checkpoint {
 
 /// The answer to a node that wants to go on reading at an offset.
 #[derive(Debug, Clone)]
-pub enum FetchStart {
+pub enum FetchPositionCheck {
     /// The node's log agrees with this one up to the offset.
     Here,
     /// The node needs this checkpoint first, because the log no longer has the records, or because the node has none at all.
-    Checkpoint(Checkpoint),
+    Checkpoint(CheckpointFile),
     /// The node's log has other records. Both may agree up to the end offset of the epoch.
     Diverging(LogEnd),
 }
@@ -56,7 +56,7 @@ struct EpochStart {
 #[derive(Debug, Default)]
 pub(super) struct RetainedSegments {
     pub(super) segments: Vec<Segment>,
-    pub(super) checkpoint: Option<Checkpoint>,
+    pub(super) checkpoint: Option<CheckpointFile>,
     /// The members of the quorum that the log names last, with the offset after their record.
     voters: Option<(Offset, Vec<Voter>)>,
     /// The epochs of the log, each with its first offset. The first one may have begun earlier, in records that are gone.
@@ -122,7 +122,7 @@ impl RetainedSegments {
 
     /// Replaces the checkpoint, and returns the names of the files that are not needed any more. `continues` says whether the log
     /// ended where the new checkpoint lies.
-    pub(super) fn begin_at(&mut self, checkpoint: Checkpoint, continues: bool) -> Vec<String> {
+    pub(super) fn begin_at(&mut self, checkpoint: CheckpointFile, continues: bool) -> Vec<String> {
         let end = checkpoint.end;
         let previous = self.checkpoint.replace(checkpoint).filter(|previous| previous.end != end);
         let keep_from = match &previous {
@@ -145,7 +145,7 @@ impl RetainedSegments {
     }
 
     /// Sets the newest checkpoint after a start, when the segments are read. Drops them if they end before the checkpoint.
-    pub(super) fn restore(&mut self, checkpoint: Checkpoint) {
+    pub(super) fn restore(&mut self, checkpoint: CheckpointFile) {
         let end = checkpoint.end;
         if self.end().offset < end.offset {
             *self = RetainedSegments::default();
@@ -157,20 +157,20 @@ impl RetainedSegments {
         self.checkpoint = Some(checkpoint);
     }
 
-    pub(super) fn locate(&self, offset: Offset, epoch: LeaderEpoch) -> FetchStart {
+    pub(super) fn locate(&self, offset: Offset, epoch: LeaderEpoch) -> FetchPositionCheck {
         let agreed = self.end_of(epoch);
         match (&self.checkpoint, agreed) {
             // A node without records always begins with the checkpoint, as in Apache Kafka.
             (Some(checkpoint), _) if offset == Offset(0) || offset < self.start() => {
-                FetchStart::Checkpoint(checkpoint.clone())
+                FetchPositionCheck::Checkpoint(checkpoint.clone())
             }
-            (None, _) if offset == Offset(0) => FetchStart::Here,
+            (None, _) if offset == Offset(0) => FetchPositionCheck::Here,
             // Records with equal offset and epoch are equal, and so are all before them (KIP-595).
-            (_, Some(agreed)) if agreed.epoch == epoch && offset <= agreed.offset => FetchStart::Here,
-            (_, Some(agreed)) => FetchStart::Diverging(agreed),
+            (_, Some(agreed)) if agreed.epoch == epoch && offset <= agreed.offset => FetchPositionCheck::Here,
+            (_, Some(agreed)) => FetchPositionCheck::Diverging(agreed),
             // The records of that epoch are gone, so nobody can tell whether the logs agree.
-            (Some(checkpoint), None) => FetchStart::Checkpoint(checkpoint.clone()),
-            (None, None) => FetchStart::Diverging(LogEnd { offset: Offset(0), epoch: LeaderEpoch(0) }),
+            (Some(checkpoint), None) => FetchPositionCheck::Checkpoint(checkpoint.clone()),
+            (None, None) => FetchPositionCheck::Diverging(LogEnd { offset: Offset(0), epoch: LeaderEpoch(0) }),
         }
     }
 

@@ -82,10 +82,10 @@ fn a_node_goes_on_reads_the_checkpoint_or_learns_where_it_diverges() {
     let mut fixture = Fixture::new();
     fixture.append(&[1, 1, 3]);
     let reader = fixture.log.reader();
-    let is_here = |offset, epoch| matches!(reader.locate(Offset(offset), LeaderEpoch(epoch)), FetchStart::Here);
+    let is_here = |offset, epoch| matches!(reader.locate(Offset(offset), LeaderEpoch(epoch)), FetchPositionCheck::Here);
     assert!(is_here(0, 0) && is_here(6, 1) && is_here(9, 3));
     let diverging = |offset, epoch| match reader.locate(Offset(offset), LeaderEpoch(epoch)) {
-        FetchStart::Diverging(end) => end,
+        FetchPositionCheck::Diverging(end) => end,
         other => panic!("{other:?}"),
     };
     assert_eq!(diverging(8, 1), end(6, 1), "epoch 1 ended earlier here");
@@ -93,7 +93,7 @@ fn a_node_goes_on_reads_the_checkpoint_or_learns_where_it_diverges() {
     assert_eq!(diverging(12, 3), end(9, 3), "the node has more records");
     fixture.log.begin_at(end(9, 3), &checkpoint()).unwrap();
     let is_sent =
-        |offset, epoch| matches!(reader.locate(Offset(offset), LeaderEpoch(epoch)), FetchStart::Checkpoint(_));
+        |offset, epoch| matches!(reader.locate(Offset(offset), LeaderEpoch(epoch)), FetchPositionCheck::Checkpoint(_));
     assert!(is_sent(0, 0), "a node without records begins with the checkpoint");
     assert!(is_here(6, 1) && is_here(9, 3), "a node that is a little behind goes on");
     assert_eq!(reader.checkpoint(end(9, 3)).unwrap().len, checkpoint().len() as u64);
@@ -113,7 +113,7 @@ fn the_log_keeps_what_follows_the_previous_checkpoint() {
     fixture.reopen(end(12, 2));
     assert_eq!((fixture.log.end(), fixture.log.reader().start()), (end(12, 2), Offset(6)));
     let located = fixture.log.reader().locate(Offset(3), LeaderEpoch(1));
-    assert!(matches!(located, FetchStart::Checkpoint(_)), "{located:?}");
+    assert!(matches!(located, FetchPositionCheck::Checkpoint(_)), "{located:?}");
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn a_start_drops_a_damaged_end_and_the_rest_is_appended_again() {
     let mut fixture = Fixture::new();
     fixture.append(&[1, 1, 1]);
     let path = PathBuf::from(PARENT).join(DIR).join("00000000000000000000.log");
-    let file = fixture.disk.open(&path, Open::ReadWrite).unwrap();
+    let file = fixture.disk.open(&path, OpenMode::ReadWrite).unwrap();
     let len = batch(0, 1, 3).len() as u64;
     file.write_all_at(b"garbage", len + 70).unwrap();
     fixture.reopen(end(9, 1));
@@ -152,7 +152,7 @@ fn a_snapshot_from_elsewhere_restarts_the_log() {
     assert_eq!((fixture.log.end(), fixture.log.reader().start()), (end(53, 7), Offset(50)));
     let located = fixture.log.reader().locate(Offset(50), LeaderEpoch(4));
     assert!(
-        matches!(located, FetchStart::Here),
+        matches!(located, FetchPositionCheck::Here),
         "a node with the checkpoint goes on, also after a restart: {located:?}"
     );
 }
@@ -164,7 +164,7 @@ fn a_node_that_has_read_the_checkpoint_goes_on_after_a_restart_of_the_controller
     fixture.append(&[2]);
     fixture.reopen(end(5, 2));
     let located = fixture.log.reader().locate(Offset(2), LeaderEpoch(1));
-    assert!(matches!(located, FetchStart::Here), "{located:?}");
+    assert!(matches!(located, FetchPositionCheck::Here), "{located:?}");
 }
 
 #[test]

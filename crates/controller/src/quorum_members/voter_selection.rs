@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use metadata::Voter;
-use quorum::{Change, MemberId, VOTERS_MAX};
+use quorum::{MemberId, MembershipChange, VOTERS_MAX};
 use record::BrokerId;
 
 /// The number of voters that a cluster gets by itself. More would make decisions slower.
@@ -41,7 +41,7 @@ pub struct VoterCandidate {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VoterChange {
     /// A change of one member.
-    One(Change),
+    One(MembershipChange),
     /// A change of several members that takes effect as a whole.
     Exchange { promoted: Vec<MemberId>, demoted: Vec<MemberId> },
 }
@@ -54,7 +54,7 @@ pub fn next(voters: &[VoterCandidate], learners: &[VoterCandidate], named: usize
     // The old member goes first: two voters can't have one node id, and its directory is gone.
     if let Some(old) = present().filter(|learner| learner.is_current).find_map(former_self) {
         let others = voters.iter().filter(|voter| voter.id() != old.id());
-        return has_majority(others).then(|| VoterChange::One(Change::Remove(old.id())));
+        return has_majority(others).then(|| VoterChange::One(MembershipChange::Remove(old.id())));
     }
     let mut fit: Vec<&VoterCandidate> = present().filter(|learner| learner.is_fit).collect();
     fit.sort_by_key(|learner| preference(learner, voters.iter()));
@@ -71,7 +71,8 @@ pub fn next(voters: &[VoterCandidate], learners: &[VoterCandidate], named: usize
         }
         // Two voters stop if either fails, so only the operator can ask for two.
         (1, None) if !(best.is_named && named == 2) => None,
-        _ => has_majority(voters.iter().chain([best])).then(|| VoterChange::One(Change::AddVoter(best.member.clone()))),
+        _ => has_majority(voters.iter().chain([best]))
+            .then(|| VoterChange::One(MembershipChange::AddVoter(best.member.clone()))),
     }
 }
 
@@ -146,8 +147,10 @@ mod tests {
             let ids = |sign: char, ids: Vec<MemberId>| ids.into_iter().map(move |id| format!("{sign}{}", id.node));
             let step = match next(&members(voters), &members(learners), *named) {
                 None => String::new(),
-                Some(VoterChange::One(Change::AddVoter(member))) => format!("+{}", member.node),
-                Some(VoterChange::One(Change::Remove(id))) => format!("remove {} in {}", id.node, id.directory.0[0]),
+                Some(VoterChange::One(MembershipChange::AddVoter(member))) => format!("+{}", member.node),
+                Some(VoterChange::One(MembershipChange::Remove(id))) => {
+                    format!("remove {} in {}", id.node, id.directory.0[0])
+                }
                 Some(VoterChange::One(other)) => format!("{other:?}"),
                 Some(VoterChange::Exchange { promoted, demoted }) => {
                     ids('+', promoted).chain(ids('-', demoted)).collect()

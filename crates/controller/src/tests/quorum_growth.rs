@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorum::{Change, MemberId, Start};
+use quorum::{MemberId, MembershipChange, StartMode};
 
 use super::*;
 
@@ -16,7 +16,7 @@ struct Cluster {
 
 impl Cluster {
     /// Starts the controller of `node` on an empty disk.
-    fn start(&mut self, node: i32, start: Start) {
+    fn start(&mut self, node: i32, start: StartMode) {
         let disk = Disk::sim(SimDisk::new());
         disk.create_dir_all(Path::new(DATA)).unwrap();
         self.directories += 1;
@@ -34,20 +34,20 @@ impl Cluster {
 
     /// Starts a node on an empty disk and adds it to the quorum, as JoinCluster does.
     fn join(&mut self, node: i32) {
-        self.start(node, Start::Join);
+        self.start(node, StartMode::Join);
         let member = self.nodes[&node].quorum().member();
-        let answer = self.ask(Request::Members(Change::AddLearner(member)));
+        let answer = self.ask(Request::Members(MembershipChange::AddLearner(member)));
         assert_eq!(answer, Ok(Answer::Members));
         self.run_for(50);
     }
 
     /// Sends a request to the active controller, and returns its answer.
-    fn ask(&mut self, request: Request) -> Result<Answer, Refused> {
+    fn ask(&mut self, request: Request) -> Result<Answer, RequestError> {
         let active = self.active();
-        self.nodes.get_mut(&active).unwrap().request(Ticket(1), request);
+        self.nodes.get_mut(&active).unwrap().request(RequestTicket(1), request);
         for _ in 0..100 {
             let answers = self.turn();
-            if let Some((_, answer)) = answers.into_iter().find(|(ticket, _)| *ticket == Ticket(1)) {
+            if let Some((_, answer)) = answers.into_iter().find(|(ticket, _)| *ticket == RequestTicket(1)) {
                 return answer;
             }
         }
@@ -59,7 +59,7 @@ impl Cluster {
     }
 
     /// Lets every controller work, delivers their messages, and advances the time by a tick.
-    fn turn(&mut self) -> Vec<(Ticket, Result<Answer, Refused>)> {
+    fn turn(&mut self) -> Vec<(RequestTicket, Result<Answer, RequestError>)> {
         self.now.monotonic += Duration::from_millis(100);
         let (mut answers, mut messages) = (Vec::new(), Vec::new());
         for node in self.nodes.values_mut() {
@@ -96,7 +96,7 @@ impl Cluster {
 #[test]
 fn one_voter_becomes_three_when_the_third_node_has_joined() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     assert_eq!(cluster.voters(), [1]);
     cluster.join(2);
     assert_eq!(cluster.voters(), [1], "two voters tolerate no failure");
@@ -111,7 +111,7 @@ fn one_voter_becomes_three_when_the_third_node_has_joined() {
 #[test]
 fn a_voter_that_lost_its_disk_votes_again() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let active = cluster.active();
     let lost = if active == 3 { 2 } else { 3 };
@@ -125,7 +125,7 @@ fn a_voter_that_lost_its_disk_votes_again() {
 #[test]
 fn a_node_without_a_vote_that_lost_its_disk_follows_again() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     cluster.join(2);
     cluster.join(2);
     let member = cluster.nodes[&2].quorum().member();
@@ -137,24 +137,24 @@ fn a_node_without_a_vote_that_lost_its_disk_follows_again() {
 #[test]
 fn a_voter_removed_by_hand_stays_without_a_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let removed = if cluster.active() == 3 { 2 } else { 3 };
     let member = cluster.nodes[&removed].quorum().member();
     let mut follower = member.clone();
     follower.kraft_versions.max_supported_version = 0;
-    assert_eq!(cluster.ask(Request::Members(Change::Remove(MemberId::from(&member)))), Ok(Answer::Members));
-    assert_eq!(cluster.ask(Request::Members(Change::AddLearner(follower))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::Remove(MemberId::from(&member)))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddLearner(follower))), Ok(Answer::Members));
     cluster.run_for(50);
     assert_eq!(cluster.voters().len(), 2);
-    assert_eq!(cluster.ask(Request::Members(Change::AddVoter(member))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddVoter(member))), Ok(Answer::Members));
     assert_eq!(cluster.voters(), [1, 2, 3]);
 }
 
 #[test]
 fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let dead = cluster.active();
     let cluster_id = cluster.nodes[&dead].quorum().image().cluster_id();
@@ -180,12 +180,12 @@ fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
 #[test]
 fn a_node_that_has_just_stopped_gets_no_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     cluster.join(2);
     let stopped = cluster.nodes.remove(&2).unwrap();
     cluster.join(3);
     assert_eq!(cluster.voters(), [1]);
-    let refused = cluster.ask(Request::Members(Change::AddVoter(stopped.quorum().member()))).unwrap_err();
+    let refused = cluster.ask(Request::Members(MembershipChange::AddVoter(stopped.quorum().member()))).unwrap_err();
     assert!(refused.to_string().contains("node 2 doesn't answer"), "{refused}");
     cluster.nodes.insert(2, stopped);
     cluster.run_for(50);
@@ -195,11 +195,12 @@ fn a_node_that_has_just_stopped_gets_no_vote() {
 #[test]
 fn a_voter_that_the_majority_needs_keeps_its_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, Start::Bootstrap);
+    cluster.start(1, StartMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let stopped = cluster.nodes.remove(&3).unwrap().quorum().member();
-    let refused = cluster.ask(Request::Members(Change::Demote(cluster.nodes[&2].quorum().member()))).unwrap_err();
+    let refused =
+        cluster.ask(Request::Members(MembershipChange::Demote(cluster.nodes[&2].quorum().member()))).unwrap_err();
     assert!(refused.to_string().contains("first start or remove node 3"), "{refused}");
-    assert_eq!(cluster.ask(Request::Members(Change::Demote(stopped))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::Demote(stopped))), Ok(Answer::Members));
     assert_eq!(cluster.voters(), [1, 2]);
 }

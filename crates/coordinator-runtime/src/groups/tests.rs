@@ -6,8 +6,8 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::TopicConfig;
 use coordinator::transactions::ProducerIdentity;
-use coordinator::{Client, CommittedPartition, Response};
-use host::sim::{Failure, Fault, OpKind};
+use coordinator::{ClientIdentity, CommittedPartition, Response};
+use host::sim::{Fault, InjectedFailure, OpKind};
 use host::{Clock, Disk, Pool, SimClock, SimDisk};
 use partitions::partition::testing::{THIS, assignment, fetched, follow, lead_alone, lead_elsewhere, led_alone};
 use partitions::partition::{FlushQueue, Partition, TopicSettings};
@@ -63,7 +63,7 @@ impl ShardFixture {
         let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
         let partition = led_alone(0, topic, log, flush_queue);
         let load_pool = Arc::new(Pool::inline());
-        let dependencies = Dependencies {
+        let dependencies = CoordinatorDependencies {
             published: Arc::new(ArcSwap::from_pointee(View::default())),
             pool: Arc::downgrade(&load_pool),
             metrics,
@@ -121,7 +121,7 @@ fn join(shard: &Arc<HostedShard>, id: u8) -> Result<PendingResponse, ErrorCode> 
         protocols: Array::from(&protocols),
         ..Default::default()
     };
-    let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+    let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
     shard.run_deferred(Uuid([id; 16]), |state, step, ticket| state.join_group(step, ticket, client, 3, &request))
 }
 
@@ -168,8 +168,8 @@ fn an_offset_for_an_ended_transaction_is_refused() {
     };
     let verify = |epoch| {
         let ProducerIdentity { id, epoch } = producer(epoch);
-        let guard = fixture.partition.begin_enrolment(id, epoch, 0, Timestamp(0)).unwrap().unwrap();
-        fixture.partition.enrol(id, guard);
+        let guard = fixture.partition.begin_verification(id, epoch, 0, Timestamp(0)).unwrap().unwrap();
+        fixture.partition.complete_verification(id, guard);
     };
     let end = |epoch: i16, result| {
         let ProducerIdentity { id: producer_id, epoch: producer_epoch } = producer(epoch + 1);
@@ -192,7 +192,7 @@ fn an_offset_for_an_ended_transaction_is_refused() {
 fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::COORDINATOR_NOT_AVAILABLE));
     assert_eq!(committed(&fixture.shard), Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
     fixture.pass(Duration::from_secs(1));
@@ -203,7 +203,7 @@ fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
 fn check_writable_reports_a_full_disk() {
     let fixture = ShardFixture::new();
     assert_eq!(fixture.shard.check_writable(), Ok(()));
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     assert_eq!(fixture.shard.check_writable(), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
 }
@@ -231,7 +231,7 @@ fn the_response_to_a_closed_connection_is_dropped() {
 fn requests_that_wait_fail_when_the_state_is_dropped_or_the_shard_unloaded() {
     let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(commit_to_other(&fixture.shard).is_err());
     assert_eq!(response_error(&waiting), Some(Err(ErrorCode::NOT_COORDINATOR)));
     fixture.pass(Duration::from_secs(1));
@@ -267,7 +267,7 @@ fn a_response_waits_until_the_records_that_it_depends_on_are_durable() {
 fn offsets_that_the_disk_failed_to_sync_are_never_returned() {
     let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    fixture.sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::NOT_COORDINATOR));
     // The record is in the log, so the shard loads it, but it stays undurable.
     fixture.pass(Duration::from_secs(1));
@@ -292,7 +292,7 @@ fn offsets_that_were_loaded_are_returned_only_when_they_are_durable() {
 fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
     let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::Io));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::Io));
     assert!(commit_to_other(&fixture.shard).is_err());
     assert_eq!(response_error(&waiting), Some(Err(ErrorCode::NOT_COORDINATOR)));
     assert_eq!(fixture.shard.check_writable(), Err(ErrorCode::NOT_COORDINATOR));
@@ -308,7 +308,7 @@ fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
 fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     fixture.pass(Duration::from_secs(1));
     assert!(fixture.shard.check_writable().is_err());
@@ -323,7 +323,7 @@ fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
 fn a_shard_that_keeps_failing_is_loaded_less_and_less_often() {
     let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    fixture.sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     assert!(commit(&fixture.shard, 6).is_err());
     let loads = || fixture.shard.loads();
     let before = loads();
@@ -357,7 +357,7 @@ fn an_unloaded_shard_is_never_loaded_again() {
 /// Returns coordinators without shards, and the topic `__consumer_offsets` with the partition of `fixture` and one that only other
 /// brokers have.
 fn coordinators(fixture: &ShardFixture) -> (GroupCoordinators, HostedTopic) {
-    let dependencies = Dependencies {
+    let dependencies = CoordinatorDependencies {
         published: Arc::clone(&fixture.context.published),
         pool: Weak::new(),
         metrics: Metrics::new(Clock::sim(fixture.sim_clock.clone())),
@@ -459,7 +459,7 @@ fn after_a_panic_in_a_step_the_shard_is_loaded_again() {
 fn offsets_of_topics_deleted_before_a_load_are_removed_after_it() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    fixture.sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     fixture.shard.topics_deleted(&[("t".into(), Uuid([9; 16]))]);
     fixture.pass(Duration::from_secs(1));
@@ -496,7 +496,7 @@ fn the_timers_thread_runs_the_timers_of_a_shard() {
     let metrics = Metrics::new(Clock::real());
     let fixture = ShardFixture::new();
     let pool = Arc::new(Pool::inline());
-    let dependencies = Dependencies {
+    let dependencies = CoordinatorDependencies {
         published: Arc::clone(&fixture.context.published),
         pool: Arc::downgrade(&pool),
         metrics: Arc::clone(&metrics),
@@ -507,7 +507,7 @@ fn the_timers_thread_runs_the_timers_of_a_shard() {
         broker: BrokerId(1),
     };
     let coordinators = Arc::new(GroupCoordinators::new(dependencies));
-    let thread = CoordinatorsThread::start(&coordinators, pool, &metrics).unwrap();
+    let thread = GroupCoordinatorThreads::start(&coordinators, pool, &metrics).unwrap();
     let shard = HostedShard::open(Arc::clone(&fixture.partition), Arc::clone(coordinators.shards.context()));
     let waiting = join(&shard, 1).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();

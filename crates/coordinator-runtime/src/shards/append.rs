@@ -7,8 +7,8 @@ use coordinator::records::EncodedRecord;
 use coordinator::transactions::ProducerIdentity;
 use partitions::error_codes::sequence_failure;
 use partitions::partition::{AckPoint, Partition, PartitionAppendError};
-use record::{Batch, BatchBuilder, Compression, Invalid, ProducedBatch, Rules, Timestamp};
-use storage::{AppendError, AppendOutcome, Outcomes, SequenceError};
+use record::{Batch, BatchBuilder, Compression, InvalidBatch, ProduceRules, ProducedBatch, Timestamp};
+use storage::{AppendError, AppendOutcome, AppendOutcomes, SequenceError};
 use wire::ErrorCode;
 
 /// The reason why the records of a step are not in the log of its shard.
@@ -16,7 +16,7 @@ use wire::ErrorCode;
 pub enum StepAppendError {
     /// A record is too large for a segment file.
     #[error("a record cannot be written: {0}")]
-    Invalid(#[from] Invalid),
+    Invalid(#[from] InvalidBatch),
     /// The partition refused the records, or the disk failed to sync them.
     #[error(transparent)]
     Partition(#[from] PartitionAppendError),
@@ -58,14 +58,14 @@ pub fn append(
     };
     let batches = encode(records, new_batch, now, rules.max_message_bytes as usize);
     // A single record above `max.message.bytes` is stored all the same: nobody could make it smaller.
-    let rules = Rules { max_message_bytes: u32::MAX, ..rules };
+    let rules = ProduceRules { max_message_bytes: u32::MAX, ..rules };
     let checked = |batch| match transaction {
         // The broker writes without sequence numbers, which no producer may do.
         Some(_) => Ok(ProducedBatch::of_broker(&Batch::parse(batch).expect("the batch was just built"))),
         None => record::validate(batch, &rules),
     };
-    let batches: Result<Vec<ProducedBatch<'_>>, Invalid> = batches.iter().map(|batch| checked(batch)).collect();
-    let mut outcomes = Outcomes::new();
+    let batches: Result<Vec<ProducedBatch<'_>>, InvalidBatch> = batches.iter().map(|batch| checked(batch)).collect();
+    let mut outcomes = AppendOutcomes::new();
     // One append for all batches, so that the leadership can't change between them.
     let appended = partition.append(&batches?, now, &mut outcomes)?;
     for outcome in outcomes {

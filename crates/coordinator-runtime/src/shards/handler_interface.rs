@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use coordinator::transactions::ProducerIdentity;
-use coordinator::{PartitionState, Response, Shard, StateStep, Step, Ticket};
+use coordinator::{CoordinatorStateMachine, CoordinatorStep, RequestTicket, Response, Shard, StateMachineStep};
 use record::Uuid;
 use wire::ErrorCode;
 
@@ -12,7 +12,7 @@ use super::pending_commit::{PendingCommit, ShardCommitStatus};
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::shard::HostedShard;
 
-impl<S: PartitionState> HostedShard<S> {
+impl<S: CoordinatorStateMachine> HostedShard<S> {
     /// Takes a step: runs `work` on the state of the shard, and appends the records that `work` writes. `fresh_id` is a random id that `work` may give to a new member of a group.
     ///
     /// # Errors
@@ -20,7 +20,7 @@ impl<S: PartitionState> HostedShard<S> {
     pub fn run<T>(
         self: &Arc<Self>,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<StepOutcome<T>, ErrorCode> {
         self.step(fresh_id, work).map(|(value, point)| StepOutcome::new(self, value, point))
     }
@@ -32,7 +32,7 @@ impl<S: PartitionState> HostedShard<S> {
     pub fn run_in_transaction<T>(
         self: &Arc<Self>,
         producer: ProducerIdentity,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<StepOutcome<T>, ErrorCode> {
         self.step_in_transaction(producer, work).map(|(value, point)| StepOutcome::new(self, value, point))
     }
@@ -52,7 +52,7 @@ impl HostedShard {
     pub fn run_deferred(
         self: &Arc<Self>,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut Shard, &mut Step<'_>, Ticket),
+        work: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>, RequestTicket),
     ) -> Result<PendingResponse, ErrorCode> {
         let (ticket, slot) = self.deferred_step(fresh_id, work)?;
         Ok(PendingResponse { shard: Arc::clone(self), ticket, slot })
@@ -68,7 +68,11 @@ pub struct StepOutcome<T> {
 }
 
 impl<T> StepOutcome<T> {
-    fn new<S: PartitionState>(shard: &Arc<HostedShard<S>>, value: T, point: Option<CommitPoint>) -> StepOutcome<T> {
+    fn new<S: CoordinatorStateMachine>(
+        shard: &Arc<HostedShard<S>>,
+        value: T,
+        point: Option<CommitPoint>,
+    ) -> StepOutcome<T> {
         let shard = || Arc::clone(shard) as Arc<dyn ShardCommitStatus>;
         StepOutcome { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
     }
@@ -89,7 +93,7 @@ impl<T> StepOutcome<T> {
 /// a closed connection does, withdraws the request.
 pub struct PendingResponse {
     shard: Arc<HostedShard>,
-    ticket: Ticket,
+    ticket: RequestTicket,
     slot: Arc<ResponseSlot>,
 }
 

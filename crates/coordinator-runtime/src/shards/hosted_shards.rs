@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwapOption;
-use coordinator::{PartitionState, Shard, shard_of};
+use coordinator::{CoordinatorStateMachine, Shard, shard_of};
 use partitions::partition::{LeadershipTenure, Partition};
 use partitions::view::HostedTopic;
 use record::{PartitionIndex, Uuid};
@@ -12,7 +12,7 @@ use wire::ErrorCode;
 use super::shard::{HostedShard, ShardContext};
 
 /// The shards of one internal topic on this node: the partitions that it leads, with the state in them.
-pub struct HostedShards<S: PartitionState = Shard> {
+pub struct HostedShards<S: CoordinatorStateMachine = Shard> {
     context: Arc<ShardContext<S>>,
     /// The shards of the present topic; `None` while the topic does not exist.
     hosted: ArcSwapOption<TopicShards<S>>,
@@ -21,7 +21,7 @@ pub struct HostedShards<S: PartitionState = Shard> {
 }
 
 /// The shards of a topic, one for each partition. They are replaced when the topic is created again, with another id.
-struct TopicShards<S: PartitionState> {
+struct TopicShards<S: CoordinatorStateMachine> {
     topic: Uuid,
     /// The shards by partition; `None` where this node is not the leader or the log is not open. The length is the number of partitions
     /// when the topic was first seen. Partitions that are added later are used after the next start, as in Apache Kafka: until then
@@ -30,12 +30,12 @@ struct TopicShards<S: PartitionState> {
 }
 
 /// A shard, with the tenure in which this node leads its partition.
-struct ShardWithTenure<S: PartitionState> {
+struct ShardWithTenure<S: CoordinatorStateMachine> {
     shard: Arc<HostedShard<S>>,
     tenure: LeadershipTenure,
 }
 
-impl<S: PartitionState> ShardWithTenure<S> {
+impl<S: CoordinatorStateMachine> ShardWithTenure<S> {
     /// Returns this shard if it can go on with the state in memory; `None` if it must be loaded again, because the log was replaced, or
     /// another broker may have changed it meanwhile.
     fn continued(&self, partition: &Arc<Partition>) -> Option<ShardWithTenure<S>> {
@@ -44,7 +44,7 @@ impl<S: PartitionState> ShardWithTenure<S> {
     }
 }
 
-impl<S: PartitionState> TopicShards<S> {
+impl<S: CoordinatorStateMachine> TopicShards<S> {
     fn partition_of(&self, key: &str) -> PartitionIndex {
         PartitionIndex(shard_of(key, i32::try_from(self.shards.len()).unwrap_or(i32::MAX)))
     }
@@ -58,7 +58,7 @@ impl<S: PartitionState> TopicShards<S> {
     }
 }
 
-impl<S: PartitionState> HostedShards<S> {
+impl<S: CoordinatorStateMachine> HostedShards<S> {
     /// Creates the shards of a topic that this node hasn't seen yet.
     pub fn new(context: Arc<ShardContext<S>>) -> HostedShards<S> {
         HostedShards { context, hosted: ArcSwapOption::empty(), is_stopped: Mutex::default() }

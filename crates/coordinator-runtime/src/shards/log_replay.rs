@@ -1,14 +1,16 @@
 //! Reads the log of a shard from its start to its end.
 
 use partitions::partition::Partition;
-use record::{BatchError, Limits, Offset, ProducerId, Record, RecordError, TransactionMarker, TransactionResult};
+use record::{
+    BatchError, DecompressionLimits, Offset, ProducerId, Record, RecordError, TransactionMarker, TransactionResult,
+};
 use storage::{ReadError, ReadOptions};
 
 /// The number of bytes to read at once. A larger batch is read whole.
 const READ_BYTES: u32 = 1 << 20;
 /// The limits for decompressing batches that the broker itself wrote. They allow any compression ratio: a batch of zeros must not make a shard unreadable.
-const OWN_BATCHES: Limits =
-    Limits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 1 << 30 };
+const OWN_BATCHES: DecompressionLimits =
+    DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 1 << 30 };
 
 /// The reason why a shard cannot be loaded from its log.
 #[derive(Debug, thiserror::Error)]

@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use coordinator::transactions::ProducerIdentity;
-use coordinator::{Now, PartitionState, Shard, StateStep, Step, StoredRecord as _, Ticket};
+use coordinator::{
+    CoordinatorStateMachine, CoordinatorStep, Now, RequestTicket, Shard, StateMachineStep, StoredRecord as _,
+};
 use host::{Clock, Pool};
 use partitions::error_codes::{end_transaction_failure, sequence_failure};
 use partitions::partition::{AckPoint, Partition};
@@ -31,7 +33,7 @@ const RELOAD_DELAY_MAX: Duration = Duration::from_secs(60);
 const WRITABLE_CHECK: Duration = Duration::from_secs(1);
 
 /// The parts of the node that all shards of a topic share.
-pub struct ShardContext<S: PartitionState> {
+pub struct ShardContext<S: CoordinatorStateMachine> {
     /// The latest view of the cluster. Each step uses the view that is current when it begins.
     pub published: Arc<ArcSwap<View>>,
     /// The clock for the timestamps of records and for timers.
@@ -51,7 +53,7 @@ pub struct ShardContext<S: PartitionState> {
 }
 
 /// The part of the node that is told what happens in shards, while the shard is locked.
-pub trait ShardObserver<S: PartitionState>: Send + Sync {
+pub trait ShardObserver<S: CoordinatorStateMachine>: Send + Sync {
     /// The shard of this partition has appended records.
     fn appended(&self, partition: PartitionIndex, records: &[S::Record]);
 
@@ -60,13 +62,13 @@ pub trait ShardObserver<S: PartitionState>: Send + Sync {
 }
 
 /// The place of a response that a later step gives. The waiting request and the shard share it.
-pub(super) type SharedSlot<S> = Arc<ResponseSlot<<S as PartitionState>::Response>>;
+pub(super) type SharedSlot<S> = Arc<ResponseSlot<<S as CoordinatorStateMachine>::Response>>;
 
 /// The name and id of a deleted topic.
 pub type DeletedTopic = (Arc<str>, TopicId);
 
 /// A partition of an internal topic that this node leads: the log, the state that it stores, and the requests that wait for a later step.
-pub struct HostedShard<S: PartitionState = Shard> {
+pub struct HostedShard<S: CoordinatorStateMachine = Shard> {
     partition: Arc<Partition>,
     context: Arc<ShardContext<S>>,
     /// The id of the shard among the owners of `context.timers`.
@@ -74,7 +76,7 @@ pub struct HostedShard<S: PartitionState = Shard> {
     inner: Mutex<LockedShard<S>>,
 }
 
-struct LockedShard<S: PartitionState> {
+struct LockedShard<S: CoordinatorStateMachine> {
     state: ShardState<S>,
     /// The number of times that the shard has begun to load. Only the result of the latest load counts.
     load: u64,
@@ -90,7 +92,7 @@ struct LockedShard<S: PartitionState> {
     deleted: Vec<DeletedTopic>,
 }
 
-enum ShardState<S: PartitionState> {
+enum ShardState<S: CoordinatorStateMachine> {
     /// A thread is replaying the log. Requests fail with COORDINATOR_LOAD_IN_PROGRESS.
     Loading,
     /// The state is loaded, and the shard serves requests.
@@ -101,15 +103,15 @@ enum ShardState<S: PartitionState> {
     Unloaded,
 }
 
-struct ActiveShard<S: PartitionState> {
+struct ActiveShard<S: CoordinatorStateMachine> {
     shard: S,
     /// The requests whose response a later step produces. JoinGroup waits during a rebalance, for example.
-    waiting: HashMap<Ticket, SharedSlot<S>>,
+    waiting: HashMap<RequestTicket, SharedSlot<S>>,
     /// The state that the shard's partition must reach before a response that depends on the present state may be sent.
     committed_at: AckPoint,
 }
 
-impl<S: PartitionState> HostedShard<S> {
+impl<S: CoordinatorStateMachine> HostedShard<S> {
     /// Creates the shard of `partition`, and begins to load it.
     pub fn open(partition: Arc<Partition>, context: Arc<ShardContext<S>>) -> Arc<HostedShard<S>> {
         let shard = Arc::new_cyclic(|this: &Weak<HostedShard<S>>| {
@@ -156,7 +158,7 @@ impl<S: PartitionState> HostedShard<S> {
     pub(super) fn step<T>(
         &self,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
         self.step_locked(&mut self.lock(), fresh_id, work)
     }
@@ -168,12 +170,12 @@ impl<S: PartitionState> HostedShard<S> {
     pub(super) fn step_in_transaction<T>(
         &self,
         producer: ProducerIdentity,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
         let mut inner = self.lock();
         inner.active()?;
         // Under the lock, which the end of a transaction takes as well.
-        let checked = self.partition.check_enrolled(producer.id, producer.epoch);
+        let checked = self.partition.check_verified(producer.id, producer.epoch);
         checked.map_err(|error| sequence_failure(&error).code)?;
         self.step_locked(&mut inner, Uuid::ZERO, work)
     }
@@ -182,10 +184,10 @@ impl<S: PartitionState> HostedShard<S> {
     pub(super) fn deferred_step(
         &self,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>, Ticket),
-    ) -> Result<(Ticket, SharedSlot<S>), ErrorCode> {
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>, RequestTicket),
+    ) -> Result<(RequestTicket, SharedSlot<S>), ErrorCode> {
         let mut inner = self.lock();
-        let ticket = Ticket(inner.next_ticket);
+        let ticket = RequestTicket(inner.next_ticket);
         inner.next_ticket += 1;
         let slot = SharedSlot::<S>::default();
         // Inserted before the step, which may produce the response at once.
@@ -211,12 +213,12 @@ impl<S: PartitionState> HostedShard<S> {
         &self,
         inner: &mut LockedShard<S>,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut S, &mut StateStep<'_, S>) -> T,
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
         let active = inner.active()?;
         // Loaded under the lock, so that steps never see older metadata than the last change that the shard was notified of.
         let view = self.context.published.load();
-        let mut step = Step::new(self.now(), view.image(), fresh_id);
+        let mut step = CoordinatorStep::new(self.now(), view.image(), fresh_id);
         let value = work(&mut active.shard, &mut step);
         let commit = self.take_effects(inner, step)?;
         Ok((value, commit))
@@ -226,7 +228,7 @@ impl<S: PartitionState> HostedShard<S> {
     fn take_effects(
         &self,
         inner: &mut LockedShard<S>,
-        step: StateStep<'_, S>,
+        step: StateMachineStep<'_, S>,
     ) -> Result<Option<CommitPoint>, ErrorCode> {
         let (now, transaction) = (step.now, step.transaction());
         let (records, responses) = step.into_effects();
@@ -283,7 +285,7 @@ impl<S: PartitionState> HostedShard<S> {
 
     /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for the
     /// response.
-    pub(super) fn withdraw(&self, ticket: Ticket) {
+    pub(super) fn withdraw(&self, ticket: RequestTicket) {
         if let ShardState::Active(active) = &mut self.lock().state {
             active.waiting.remove(&ticket);
         }
@@ -546,7 +548,7 @@ impl<S: PartitionState> HostedShard<S> {
     }
 }
 
-impl<S: PartitionState> LockedShard<S> {
+impl<S: CoordinatorStateMachine> LockedShard<S> {
     /// Returns the state, with the requests that wait for it.
     ///
     /// # Errors
@@ -575,7 +577,7 @@ impl<S: PartitionState> LockedShard<S> {
     }
 }
 
-impl<S: PartitionState> ShardCommitStatus for HostedShard<S> {
+impl<S: CoordinatorStateMachine> ShardCommitStatus for HostedShard<S> {
     fn partition(&self) -> &Arc<Partition> {
         &self.partition
     }
@@ -598,19 +600,19 @@ impl<S: PartitionState> ShardCommitStatus for HostedShard<S> {
 }
 
 /// A load of a shard that is under way. When it ends with a panic, the shard counts as failed and is loaded again later.
-struct ShardLoad<S: PartitionState> {
+struct ShardLoad<S: CoordinatorStateMachine> {
     shard: Arc<HostedShard<S>>,
     number: u64,
 }
 
-impl<S: PartitionState> ShardLoad<S> {
+impl<S: CoordinatorStateMachine> ShardLoad<S> {
     fn run(self) {
         let shard = self.shard.replay(self.number);
         self.shard.finish_load(self.number, shard);
     }
 }
 
-impl<S: PartitionState> Drop for ShardLoad<S> {
+impl<S: CoordinatorStateMachine> Drop for ShardLoad<S> {
     fn drop(&mut self) {
         let mut inner = self.shard.lock();
         // `finish_load` always leaves this state, so the load has not got there.

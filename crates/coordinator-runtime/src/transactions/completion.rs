@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use coordinator::transactions::{Ending, TransactionPartitions};
+use coordinator::transactions::{DecidedTransaction, TransactionPartitions};
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex, Timestamp, TransactionMarker, TransactionResult, Uuid};
 use storage::TransactionEnd;
@@ -48,7 +48,7 @@ struct TransactionCompletion {
     coordinators: Arc<TransactionCoordinators>,
     published: Arc<ArcSwap<View>>,
     shard: Arc<TransactionShard>,
-    ending: Ending,
+    ending: DecidedTransaction,
 }
 
 impl TransactionCompletion {
@@ -58,7 +58,7 @@ impl TransactionCompletion {
         if self.wait_for_decision().await.is_err() {
             return;
         }
-        let Ending { producer, result, has_own_epoch, .. } = self.ending;
+        let DecidedTransaction { producer, result, has_own_epoch, .. } = self.ending;
         // Partitions refuse a marker whose coordinator epoch is older than the last one, which fences a former coordinator.
         let coordinator_epoch = self.shard.partition().leader_epoch().0;
         let end = TransactionEnd {

@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 
-use coordinator::transactions::{TransactionError, TransactionStep, Transactions};
+use coordinator::transactions::{TransactionError, TransactionStep, TransactionalIdStates};
 use record::{ProducerId, Uuid};
 use tokio::time::{Instant, timeout_at};
 use wire::ErrorCode;
@@ -30,7 +30,7 @@ impl TransactionCoordinators {
         &self,
         transactional_id: &str,
         fresh_id: impl AsyncFn() -> Result<ProducerId, ErrorCode>,
-        mut work: impl FnMut(&mut Transactions, &mut TransactionStep<'_>, Option<ProducerId>) -> ChangeResult<T>,
+        mut work: impl FnMut(&mut TransactionalIdStates, &mut TransactionStep<'_>, Option<ProducerId>) -> ChangeResult<T>,
     ) -> Result<T, ErrorCode> {
         let deadline = Instant::now() + self.config.retry_max;
         let mut fresh = None;

@@ -6,10 +6,10 @@ use std::thread::{self, JoinHandle};
 
 use arc_swap::ArcSwap;
 use config::TransactionsConfig;
-use coordinator::transactions::{TransactionRecord, Transactions};
+use coordinator::transactions::{TransactionRecord, TransactionalIdStates};
 use host::Pool;
 use metrics::Metrics;
-use partitions::broker_connections::{BrokerRoute, ProducerConnections};
+use partitions::broker_connections::{BrokerConnectOptions, ProducerConnections};
 use partitions::view::View;
 use record::{BrokerId, Compression, PartitionIndex};
 use tokio::runtime::Builder;
@@ -22,7 +22,7 @@ use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
 
 /// The parts of the node that the transaction coordinators use.
-pub struct Dependencies {
+pub struct CoordinatorDependencies {
     /// The latest view of the cluster: the metadata and the open partitions.
     pub published: Arc<ArcSwap<View>>,
     /// The threads that load shards.
@@ -36,13 +36,13 @@ pub struct Dependencies {
     /// The coordinators of groups.
     pub groups: Arc<GroupCoordinators>,
     /// The settings of connections to other brokers.
-    pub route: BrokerRoute,
+    pub route: BrokerConnectOptions,
 }
 
 /// Tells the thread `transactions` of decided transactions.
 struct TransactionObserver(Arc<CompletionQueue>);
 
-impl ShardObserver<Transactions> for TransactionObserver {
+impl ShardObserver<TransactionalIdStates> for TransactionObserver {
     fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
         let is_ending = |record: &TransactionRecord| record.value.as_ref().is_some_and(|value| value.state.is_ending());
         if records.iter().any(is_ending) {
@@ -57,20 +57,22 @@ impl ShardObserver<Transactions> for TransactionObserver {
 }
 
 /// The running threads of the transaction coordinators.
-pub struct TransactionsThread {
+pub struct TransactionCoordinatorThreads {
     coordinators: Arc<TransactionCoordinators>,
     timers: TimersThread<TransactionShard>,
     stop: oneshot::Sender<()>,
     thread: JoinHandle<()>,
 }
 
-impl TransactionsThread {
+impl TransactionCoordinatorThreads {
     /// Creates the transaction coordinators, without transactions yet, and starts their threads.
     ///
     /// # Errors
     /// The operating system refuses another thread.
-    pub fn start(dependencies: Dependencies) -> io::Result<(Arc<TransactionCoordinators>, TransactionsThread)> {
-        let Dependencies { published, pool, metrics, config, broker, groups, route } = dependencies;
+    pub fn start(
+        dependencies: CoordinatorDependencies,
+    ) -> io::Result<(Arc<TransactionCoordinators>, TransactionCoordinatorThreads)> {
+        let CoordinatorDependencies { published, pool, metrics, config, broker, groups, route } = dependencies;
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let completion_queue = Arc::<CompletionQueue>::default();
         let context = ShardContext {
@@ -108,7 +110,7 @@ impl TransactionsThread {
                 }
             });
         })?;
-        Ok((Arc::clone(&coordinators), TransactionsThread { coordinators, timers, stop, thread }))
+        Ok((Arc::clone(&coordinators), TransactionCoordinatorThreads { coordinators, timers, stop, thread }))
     }
 
     /// Ends the threads. Requests that wait for a coordinator fail with NOT_COORDINATOR.

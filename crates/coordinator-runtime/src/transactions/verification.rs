@@ -5,10 +5,10 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use coordinator::transactions::{ProducerIdentity, Transaction, TransactionPartitions, TransactionSender};
+use coordinator::transactions::{ProducerIdentity, Transaction, TransactionPartitions, TransactionalProducerIdentity};
 use partitions::partition::Partition;
 use record::{BrokerId, Uuid};
-use storage::Enrolment;
+use storage::VerificationGuard;
 use tokio::time::{Instant, sleep};
 use wire::ErrorCode;
 use wire::messages::add_partitions_to_txn::{
@@ -19,7 +19,7 @@ use super::{TRANSACTIONS_TOPIC, TransactionCoordinators};
 use crate::shards::StepOutcome;
 
 /// The partitions in which a producer wants to begin its transaction.
-pub struct Verification {
+pub struct TransactionVerification {
     /// The transactional id of the producer.
     pub transactional_id: Box<str>,
     /// The id and epoch with which the producer writes.
@@ -37,7 +37,7 @@ pub struct PartitionToVerify {
     /// The partition, which this node leads.
     pub partition: Arc<Partition>,
     /// The guard of the verification that the partition has begun.
-    pub enrolment: Enrolment,
+    pub verification_guard: VerificationGuard,
 }
 
 /// The coordinator's answer for each partition, in order. After `Ok` the producer may write.
@@ -45,7 +45,7 @@ pub type VerificationResults = Vec<Result<(), ErrorCode>>;
 
 impl TransactionCoordinators {
     /// Asks the coordinator of a producer if that is this node and can agree at once; otherwise returns `None`.
-    pub fn enrol_at_once(&self, verification: &Verification) -> Option<VerificationResults> {
+    pub fn complete_verification_at_once(&self, verification: &TransactionVerification) -> Option<VerificationResults> {
         let answers = self.ask_local(verification).ok().filter(|ran| ran.commit.is_none())?.value;
         // A refusal needs `confirm`, or a wait for the previous transaction, and both take time.
         if answers.iter().any(Result::is_err) {
@@ -56,7 +56,7 @@ impl TransactionCoordinators {
     }
 
     /// Asks the coordinator of a producer. While the producer's previous transaction ends, waits for a moment.
-    pub async fn enrol(&self, verification: &Verification) -> VerificationResults {
+    pub async fn complete_verification(&self, verification: &TransactionVerification) -> VerificationResults {
         let deadline = Instant::now() + self.config.retry_max;
         loop {
             // Registered before the request, so that no end is missed.
@@ -75,7 +75,7 @@ impl TransactionCoordinators {
         }
     }
 
-    async fn ask(&self, verification: &Verification) -> Result<VerificationResults, ErrorCode> {
+    async fn ask(&self, verification: &TransactionVerification) -> Result<VerificationResults, ErrorCode> {
         match self.coordinator_of(&verification.transactional_id) {
             Some(broker) if broker == self.broker => {
                 let answers = self.ask_local(verification)?.committed().await?;
@@ -94,8 +94,8 @@ impl TransactionCoordinators {
         self.published.load().image().topic(TRANSACTIONS_TOPIC)?.partition(index)?.leader
     }
 
-    fn ask_local(&self, verification: &Verification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
-        let Verification { transactional_id, producer, adds, .. } = verification;
+    fn ask_local(&self, verification: &TransactionVerification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
+        let TransactionVerification { transactional_id, producer, adds, .. } = verification;
         let shard = self.shard_of(transactional_id)?;
         if !adds {
             return shard.read(|state| match state.verify(transactional_id, *producer) {
@@ -104,12 +104,16 @@ impl TransactionCoordinators {
             });
         }
         shard.check_writable()?;
-        let sender = TransactionSender { transactional_id, producer: *producer, has_own_epochs: true };
+        let sender = TransactionalProducerIdentity { transactional_id, producer: *producer, has_own_epochs: true };
         let ran = shard.run(Uuid::ZERO, |state, step| state.add_partitions(step, &sender, &verification.by_topic()))?;
         Ok(StepOutcome { value: verification.all(ran.value), commit: ran.commit })
     }
 
-    async fn ask_remote(&self, broker: BrokerId, verification: &Verification) -> Option<VerificationResults> {
+    async fn ask_remote(
+        &self,
+        broker: BrokerId,
+        verification: &TransactionVerification,
+    ) -> Option<VerificationResults> {
         let partitions = verification.by_topic();
         let topics = partitions.iter().map(|(topic, partitions)| AddPartitionsToTxnTopic {
             name: topic,
@@ -145,7 +149,7 @@ impl TransactionCoordinators {
     }
 }
 
-impl Verification {
+impl TransactionVerification {
     fn by_topic(&self) -> TransactionPartitions {
         let mut partitions = TransactionPartitions::new();
         for PartitionToVerify { topic, partition, .. } in &self.partitions {
@@ -169,10 +173,10 @@ impl Verification {
     }
 
     fn apply(&self, answers: &VerificationResults) {
-        for (PartitionToVerify { partition, enrolment, .. }, answer) in self.partitions.iter().zip(answers) {
+        for (PartitionToVerify { partition, verification_guard, .. }, answer) in self.partitions.iter().zip(answers) {
             if answer.is_ok() {
                 // The log ignores the guard if the transaction has ended since the verification began.
-                partition.enrol(self.producer.id, *enrolment);
+                partition.complete_verification(self.producer.id, *verification_guard);
             }
         }
     }

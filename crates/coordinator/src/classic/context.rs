@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use wire::ErrorCode;
 
-use crate::group_history::History;
+use crate::group_history::GroupHistories;
 use crate::groups::classic_group::{ClassicGroup, GroupState};
 use crate::runtime::timers::{GroupTimer, Timers};
 use crate::shard::Group;
-use crate::{Event, JoinResponse, Response, Settings, Shard, Step, SyncResponse, Ticket};
+use crate::{CoordinatorStep, GroupEvent, JoinResponse, RequestTicket, Response, Settings, Shard, SyncResponse};
 
 /// A classic group together with the clock, the timers and everything else that a request or timer may read or change.
 pub(super) struct ClassicContext<'a, 's> {
     pub(super) name: &'a Arc<str>,
     pub(super) group: &'a mut ClassicGroup,
     pub(super) timers: &'a mut Timers,
-    pub(super) history: &'a mut History,
+    pub(super) history: &'a mut GroupHistories,
     pub(super) settings: &'a Settings,
-    pub(super) step: &'a mut Step<'s>,
+    pub(super) step: &'a mut CoordinatorStep<'s>,
 }
 
 impl Shard {
@@ -27,7 +27,7 @@ impl Shard {
     /// classic group.
     pub(super) fn classic_context<'a, 's>(
         &'a mut self,
-        step: &'a mut Step<'s>,
+        step: &'a mut CoordinatorStep<'s>,
         group: &str,
     ) -> Option<ClassicContext<'a, 's>> {
         let only = (Bound::Included(group), Bound::Included(group));
@@ -72,15 +72,15 @@ impl ClassicContext<'_, '_> {
         self.step.write(self.group.record(self.name));
     }
 
-    pub(super) fn note(&mut self, event: Event) {
+    pub(super) fn note(&mut self, event: GroupEvent) {
         self.history.note(self.name, self.step.now.wall, event);
     }
 
-    pub(super) fn refuse_join(&mut self, ticket: Ticket, member_id: &str, error: ErrorCode) {
+    pub(super) fn refuse_join(&mut self, ticket: RequestTicket, member_id: &str, error: ErrorCode) {
         self.step.respond(ticket, Response::Join(JoinResponse::refused(member_id, error)));
     }
 
-    pub(super) fn refuse_sync(&mut self, ticket: Ticket, error: ErrorCode) {
+    pub(super) fn refuse_sync(&mut self, ticket: RequestTicket, error: ErrorCode) {
         self.step.respond(ticket, Response::Sync(SyncResponse::refused(error)));
     }
 }

@@ -9,7 +9,7 @@ use super::context::ClassicContext;
 use crate::groups::classic_group::{GroupState, InitialDelay};
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::runtime::timers::GroupTimer;
-use crate::{Departure, Event, JoinResponse, RebalanceCause, Response};
+use crate::{DepartureReason, GroupEvent, JoinResponse, RebalanceCause, Response};
 
 /// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot send
 /// heartbeats; after this time it has to join again.
@@ -38,7 +38,7 @@ impl ClassicContext<'_, '_> {
         self.end_sync_phase();
         self.group.was_empty = self.group.state == GroupState::Empty;
         self.set_state(GroupState::PreparingRebalance);
-        self.note(Event::RebalanceBegan { cause });
+        self.note(GroupEvent::RebalanceBegan { cause });
         if self.group.was_empty {
             // Consumers usually start together. The delay saves a rebalance for each of them (KIP-134).
             self.begin_initial_delay();
@@ -101,7 +101,7 @@ impl ClassicContext<'_, '_> {
         self.group.generation = self.group.generation.checked_add(1).unwrap_or(1);
         self.group.protocol = self.group.members.preferred_protocol();
         self.group.forget_subscriptions();
-        self.note(Event::Generation {
+        self.note(GroupEvent::Generation {
             generation: self.group.generation,
             members: self.group.members.len(),
             leader: self.group.leader.clone().unwrap_or_default(),
@@ -126,7 +126,7 @@ impl ClassicContext<'_, '_> {
             self.group.members.iter().filter(absent).map(|member| Arc::clone(&member.id)).collect();
         for id in gone {
             let timeout = self.group.members.find(&id).map(ClassicGroupMember::rebalance_timeout).unwrap_or_default();
-            self.remove(&id, Departure::RebalanceTimeout(timeout));
+            self.remove(&id, DepartureReason::RebalanceTimeout(timeout));
         }
     }
 
@@ -196,7 +196,7 @@ impl ClassicContext<'_, '_> {
     }
 
     /// Removes a member from the group. Its parked requests get UNKNOWN_MEMBER_ID, after which a running client rejoins.
-    pub(super) fn remove(&mut self, id: &str, cause: Departure) {
+    pub(super) fn remove(&mut self, id: &str, cause: DepartureReason) {
         let Some(slot) = self.group.members.slot(id) else { return };
         let member = self.group.members.remove(slot);
         if let Some(ticket) = member.joining {
@@ -209,7 +209,7 @@ impl ClassicContext<'_, '_> {
             self.group.leader = self.group.members.iter().next().map(|first| Arc::clone(&first.id));
         }
         self.timers.cancel(&GroupTimer::Session(Arc::clone(self.name), Arc::clone(&member.id)));
-        self.note(Event::Left { member: member.id, cause });
+        self.note(GroupEvent::Left { member: member.id, cause });
     }
 
     /// Begins a rebalance if `group.max.size` was reduced below the size of a group that was just loaded from the log. The

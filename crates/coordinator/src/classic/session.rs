@@ -8,7 +8,7 @@ use wire::{ErrorCode, Text};
 use super::context::ClassicContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::GroupState;
-use crate::{Departure, LeftMember, RebalanceCause};
+use crate::{DepartureReason, LeftMember, RebalanceCause};
 
 /// A member to remove from its group, as a LeaveGroup request names it.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +91,10 @@ impl ClassicContext<'_, '_> {
         };
         let id = Arc::clone(&self.group.members.at(slot).id);
         let reason = leaving.reason.into();
-        self.remove(&id, if by_name.is_some() { Departure::Removed(reason) } else { Departure::Left(reason) });
+        self.remove(
+            &id,
+            if by_name.is_some() { DepartureReason::Removed(reason) } else { DepartureReason::Left(reason) },
+        );
         Ok(id)
     }
 
@@ -104,7 +107,7 @@ impl ClassicContext<'_, '_> {
             return;
         }
         let timeout = if member.is_new { NEW_MEMBER_JOIN_TIMEOUT } else { member.session_timeout() };
-        self.remove(id, Departure::SessionTimeout(timeout));
+        self.remove(id, DepartureReason::SessionTimeout(timeout));
         match self.group.state {
             GroupState::Stable | GroupState::CompletingRebalance => {
                 self.prepare_rebalance(RebalanceCause::Left(Arc::clone(id)))

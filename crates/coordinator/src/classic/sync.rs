@@ -9,12 +9,12 @@ use wire::messages::sync_group::SyncGroupRequest;
 use super::context::ClassicContext;
 use crate::groups::classic_group::GroupState;
 use crate::runtime::timers::GroupTimer;
-use crate::{Departure, Event, RebalanceCause, Response, SyncResponse, Ticket};
+use crate::{DepartureReason, GroupEvent, RebalanceCause, RequestTicket, Response, SyncResponse};
 
 impl ClassicContext<'_, '_> {
     /// Responds to a SyncGroup request of a member with its assignment. The leader's request contains the assignments, which
     /// complete the generation; the requests of the other members are parked until then.
-    pub(super) fn sync(&mut self, ticket: Ticket, request: &SyncGroupRequest<'_>) {
+    pub(super) fn sync(&mut self, ticket: RequestTicket, request: &SyncGroupRequest<'_>) {
         let slot = match self.validate_sync(request) {
             Ok(slot) => slot,
             Err(error) => return self.refuse_sync(ticket, error),
@@ -73,7 +73,7 @@ impl ClassicContext<'_, '_> {
                 .set_assignment(slot, assignment.map(|&assignment| assignment.into()).unwrap_or_default());
         }
         let assigning = self.step.now.monotonic.saturating_sub(self.group.phase_began);
-        self.note(Event::Assigned { generation: self.group.generation, assigning });
+        self.note(GroupEvent::Assigned { generation: self.group.generation, assigning });
         self.set_state(GroupState::Stable);
         // The responses below leave when this record is committed, so the next coordinator knows the assignments.
         self.write_group();
@@ -97,7 +97,7 @@ impl ClassicContext<'_, '_> {
         self.prepare_rebalance(RebalanceCause::AssignmentLost);
     }
 
-    fn respond_to_sync(&mut self, slot: usize, ticket: Ticket) {
+    fn respond_to_sync(&mut self, slot: usize, ticket: RequestTicket) {
         let response = SyncResponse {
             error: ErrorCode::NONE,
             protocol_type: self.group.protocol_type.clone(),
@@ -117,12 +117,12 @@ impl ClassicContext<'_, '_> {
         let silent: Vec<Arc<str>> = silent.map(|member| Arc::clone(&member.id)).collect();
         let Some(first) = silent.first().map(Arc::clone) else { return };
         let timeout = self.group.members.rebalance_timeout();
-        silent.iter().for_each(|id| self.remove(id, Departure::SyncTimeout(timeout)));
+        silent.iter().for_each(|id| self.remove(id, DepartureReason::SyncTimeout(timeout)));
         self.prepare_rebalance(RebalanceCause::Left(first));
     }
 
     pub(super) fn note_fenced(&mut self, slot: usize, generation: i32) {
         let member = Arc::clone(&self.group.members.at(slot).id);
-        self.note(Event::Fenced { member, epoch: generation });
+        self.note(GroupEvent::Fenced { member, epoch: generation });
     }
 }

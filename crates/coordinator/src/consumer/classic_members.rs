@@ -18,13 +18,14 @@ use super::heartbeat::{RequestedMember, UpdatedMember};
 use super::protocol_migration::{encode_assignment, partitions_by_id};
 use crate::classic::SINGLE_LEAVE_UNTIL;
 use crate::consumer_protocol::{PROTOCOL_TYPE, Subscription};
-use crate::group_history::{Departure, RebalanceCause};
+use crate::group_history::{DepartureReason, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ClassicMemberMetadata, ConsumerGroupMemberMetadata, Partitions};
 use crate::runtime::timers::GroupTimer;
 use crate::{
-    Client, JoinResponse, LeaveResponse, LeftMember, MigrationPolicy, Response, Shard, Step, SyncResponse, Ticket,
+    ClientIdentity, CoordinatorStep, JoinResponse, LeaveResponse, LeftMember, MigrationPolicy, RequestTicket, Response,
+    Shard, SyncResponse,
 };
 
 /// The first version of JoinGroup in which a dynamic member must already have its member id when it joins (KIP-394).
@@ -34,9 +35,9 @@ impl Shard {
     /// Adds a member with the classic protocol to a consumer group, or lets it rejoin (JoinGroup).
     pub(crate) fn join_consumer_group(
         &mut self,
-        step: &mut Step<'_>,
-        ticket: Ticket,
-        client: Client<'_>,
+        step: &mut CoordinatorStep<'_>,
+        ticket: RequestTicket,
+        client: ClientIdentity<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
     ) {
@@ -57,7 +58,7 @@ impl Shard {
 
     /// Converts the group to a classic one after `joining`, which uses the classic protocol, has replaced the last member that
     /// used the consumer protocol. All members have to rejoin unless each has its target assignment.
-    fn make_classic_group_of_joining(&mut self, step: &mut Step<'_>, name: &Arc<str>, joining: &Arc<str>) {
+    fn make_classic_group_of_joining(&mut self, step: &mut CoordinatorStep<'_>, name: &Arc<str>, joining: &Arc<str>) {
         let Some(context) = self.consumer_context(step, name) else { return };
         // The targets become the assignments of the classic group. Before all members have reached their targets, two members
         // could get the same partition; then all have to rejoin.
@@ -69,7 +70,12 @@ impl Shard {
     }
 
     /// Responds to a SyncGroup request with the assignment of a member that uses the classic protocol in a consumer group.
-    pub(crate) fn sync_consumer_group(&mut self, step: &mut Step<'_>, ticket: Ticket, request: &SyncGroupRequest<'_>) {
+    pub(crate) fn sync_consumer_group(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        ticket: RequestTicket,
+        request: &SyncGroupRequest<'_>,
+    ) {
         let Some(mut context) = self.consumer_context(step, request.group_id) else { return };
         let response = context.sync_classic(request).unwrap_or_else(SyncResponse::refused);
         step.respond(ticket, Response::Sync(response));
@@ -79,7 +85,7 @@ impl Shard {
     /// `REBALANCE_IN_PROGRESS` if the member must rejoin to get another assignment.
     pub(crate) fn heartbeat_consumer_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         request: &HeartbeatRequest<'_>,
     ) -> ErrorCode {
         let Some(mut context) = self.consumer_context(step, request.group_id) else {
@@ -91,7 +97,7 @@ impl Shard {
     /// Removes members from a consumer group that a LeaveGroup request names. Returns one result for each.
     pub(crate) fn leave_consumer_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         version: i16,
         request: &LeaveGroupRequest<'_>,
     ) -> LeaveResponse {
@@ -122,8 +128,8 @@ impl Shard {
 
 /// Returns the reason why a member that LeaveGroup names is gone, for the history. Only operators name a member by its instance
 /// id alone, with an empty `id`.
-fn departure(id: &str, reason: Text<'_>) -> Departure {
-    if id.is_empty() { Departure::Removed(reason.into()) } else { Departure::Left(reason.into()) }
+fn departure(id: &str, reason: Text<'_>) -> DepartureReason {
+    if id.is_empty() { DepartureReason::Removed(reason.into()) } else { DepartureReason::Left(reason.into()) }
 }
 
 /// The successful result of a JoinGroup request in a consumer group.
@@ -136,7 +142,7 @@ struct ClassicJoinResult {
 impl ConsumerContext<'_, '_> {
     fn join_classic(
         &mut self,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
     ) -> Result<ClassicJoinResult, JoinResponse> {
@@ -181,7 +187,7 @@ impl ConsumerContext<'_, '_> {
     fn join_as(
         &mut self,
         requested: RequestedMember,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &JoinGroupRequest<'_>,
     ) -> Result<JoinResponse, ErrorCode> {
         let first = request.protocols.iter().next().ok_or(ErrorCode::INCONSISTENT_GROUP_PROTOCOL)?;
@@ -218,7 +224,7 @@ impl ConsumerContext<'_, '_> {
     fn new_classic_metadata(
         &self,
         requested: &RequestedMember,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &JoinGroupRequest<'_>,
         subscription: &Subscription<'_>,
     ) -> ConsumerGroupMemberMetadata {

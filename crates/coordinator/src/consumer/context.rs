@@ -1,18 +1,18 @@
 //! Access to a consumer group together with the clock, the timers and the records of the current request.
 
-use crate::group_history::{Event, History};
+use crate::group_history::{GroupEvent, GroupHistories};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::runtime::timers::Timers;
 use crate::shard::Group;
-use crate::{Record, Settings, Shard, Step};
+use crate::{CoordinatorStep, Record, Settings, Shard};
 
 /// A consumer group together with the clock, the timers and everything else that a request or timer may read or change.
 pub(super) struct ConsumerContext<'w, 's> {
     pub(super) group: &'w mut ConsumerGroup,
     pub(super) timers: &'w mut Timers,
-    pub(super) history: &'w mut History,
+    pub(super) history: &'w mut GroupHistories,
     pub(super) settings: &'w Settings,
-    pub(super) step: &'w mut Step<'s>,
+    pub(super) step: &'w mut CoordinatorStep<'s>,
 }
 
 impl Shard {
@@ -20,7 +20,7 @@ impl Shard {
     /// consumer group.
     pub(super) fn consumer_context<'w, 's>(
         &'w mut self,
-        step: &'w mut Step<'s>,
+        step: &'w mut CoordinatorStep<'s>,
         group: &str,
     ) -> Option<ConsumerContext<'w, 's>> {
         match self.groups.get_mut(group) {
@@ -44,7 +44,7 @@ impl ConsumerContext<'_, '_> {
         self.step.write(record);
     }
 
-    pub(super) fn note(&mut self, event: Event) {
+    pub(super) fn note(&mut self, event: GroupEvent) {
         self.history.note(&self.group.id, self.step.now.wall, event);
     }
 }

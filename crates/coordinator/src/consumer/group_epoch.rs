@@ -9,7 +9,7 @@ use metadata::{Image, Topic};
 
 use super::context::ConsumerContext;
 use crate::Record;
-use crate::group_history::{Event, RebalanceCause};
+use crate::group_history::{GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::records::ConsumerGroupMetadata;
 
@@ -65,6 +65,6 @@ impl ConsumerContext<'_, '_> {
         let epoch = self.group.epoch.saturating_add(1);
         let (group, value) = (Arc::clone(&self.group.id), Some(ConsumerGroupMetadata { epoch, metadata_hash }));
         self.apply(Record::ConsumerGroupMetadata { group, value });
-        self.note(Event::Epoch { epoch, cause });
+        self.note(GroupEvent::Epoch { epoch, cause });
     }
 }

@@ -13,7 +13,7 @@ use super::context::ConsumerContext;
 use super::response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
 use super::{re2_syntax, reconcile};
-use crate::group_history::{Departure, Event, RebalanceCause};
+use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{
@@ -23,7 +23,7 @@ use crate::groups::consumer_member::{
 use crate::records::{BATCH_OVERHEAD, ConsumerGroupMemberMetadata, Partitions};
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
-use crate::{Client, Record, Shard, Step};
+use crate::{ClientIdentity, CoordinatorStep, Record, Shard};
 
 /// A member of a consumer group after a request has updated its metadata.
 pub(super) struct UpdatedMember {
@@ -46,8 +46,8 @@ pub(super) enum RequestedMember {
 impl Shard {
     pub(super) fn try_consumer_heartbeat(
         &mut self,
-        step: &mut Step<'_>,
-        client: Client<'_>,
+        step: &mut CoordinatorStep<'_>,
+        client: ClientIdentity<'_>,
         version: i16,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<ConsumerHeartbeatResponse, ConsumerGroupError> {
@@ -75,8 +75,8 @@ impl Shard {
     /// a refused request leaves no group behind.
     fn create_group_for_joining(
         &mut self,
-        step: &mut Step<'_>,
-        client: Client<'_>,
+        step: &mut CoordinatorStep<'_>,
+        client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<(), ConsumerGroupError> {
         if let Some(Group::Consumer(_)) = self.groups.get(request.group_id) {
@@ -101,7 +101,7 @@ impl Shard {
 impl ConsumerContext<'_, '_> {
     fn heartbeat(
         &mut self,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<ConsumerHeartbeatResponse, ConsumerGroupError> {
         if let Some(quiet) = self.heartbeat_without_news(client, request) {
@@ -129,7 +129,7 @@ impl ConsumerContext<'_, '_> {
     /// heartbeat, which the caller then handles in full.
     fn heartbeat_without_news(
         &mut self,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Option<ConsumerHeartbeatResponse> {
         let group = &*self.group;
@@ -255,7 +255,7 @@ impl ConsumerContext<'_, '_> {
     fn update(
         &mut self,
         requested: RequestedMember,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<UpdatedMember, ConsumerGroupError> {
         let before = self.previous_metadata(&requested);
@@ -302,7 +302,7 @@ impl ConsumerContext<'_, '_> {
     fn new_metadata(
         &self,
         before: &ConsumerGroupMemberMetadata,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> ConsumerGroupMemberMetadata {
         // A heartbeat leaves out the fields that haven't changed (KIP-848).
@@ -341,7 +341,7 @@ impl ConsumerContext<'_, '_> {
         &mut self,
         requested: RequestedMember,
         metadata: ConsumerGroupMemberMetadata,
-        client: Client<'_>,
+        client: ClientIdentity<'_>,
         reason: &str,
     ) -> UpdatedMember {
         let before = self.previous_metadata(&requested);
@@ -375,8 +375,14 @@ impl ConsumerContext<'_, '_> {
         UpdatedMember { id, is_new, subscription_changed: names_changed || regex_changed }
     }
 
-    fn note_joined(&mut self, id: &Arc<str>, metadata: &ConsumerGroupMemberMetadata, client: Client<'_>, reason: &str) {
-        let event = Event::Joined {
+    fn note_joined(
+        &mut self,
+        id: &Arc<str>,
+        metadata: &ConsumerGroupMemberMetadata,
+        client: ClientIdentity<'_>,
+        reason: &str,
+    ) {
+        let event = GroupEvent::Joined {
             member: Arc::clone(id),
             instance: metadata.instance_id.clone(),
             client_id: client.id.into(),
@@ -394,7 +400,7 @@ impl ConsumerContext<'_, '_> {
         // The tombstones come first: the old id must release the instance id and the partitions before the new one takes them.
         self.remove(old);
         self.cancel_timers(old);
-        self.note(Event::Left { member: Arc::clone(old), cause: Departure::Replaced });
+        self.note(GroupEvent::Left { member: Arc::clone(old), cause: DepartureReason::Replaced });
         // The new process joins with epoch 0, and its reconciliation brings it to the present one.
         (member.epoch, member.previous_epoch) = (0, 0);
         let group = || Arc::clone(&self.group.id);
@@ -420,7 +426,7 @@ impl ConsumerContext<'_, '_> {
 
     /// Raises the group epoch if the member or the subscribed topics have changed, and computes a new target assignment if one is
     /// due.
-    pub(super) fn refresh(&mut self, client: Client<'_>, updated: &UpdatedMember) {
+    pub(super) fn refresh(&mut self, client: ClientIdentity<'_>, updated: &UpdatedMember) {
         // Before the epoch, whose hash covers the topics that the expressions match.
         let regex_moved = self.refresh_regex(client, &updated.id);
         let cause = match updated {
@@ -495,7 +501,7 @@ impl ConsumerContext<'_, '_> {
         if !reconciling.noted && reconciling.completions >= members && are_there(self.group) == members {
             reconciling.noted = true;
             let reconciling = now.saturating_sub(reconciling.began);
-            self.note(Event::Reconciled { epoch, members, reconciling });
+            self.note(GroupEvent::Reconciled { epoch, members, reconciling });
         }
         self.group.volatile.reconciling = Some(reconciling);
     }
@@ -509,7 +515,11 @@ impl ConsumerContext<'_, '_> {
 }
 
 /// Returns whether the heartbeat changes the member's subscription or settings. Most heartbeats change none.
-fn is_changed(member: &ConsumerGroupMember, client: Client<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> bool {
+fn is_changed(
+    member: &ConsumerGroupMember,
+    client: ClientIdentity<'_>,
+    request: &ConsumerGroupHeartbeatRequest<'_>,
+) -> bool {
     let metadata = &member.metadata;
     let differs = |said: Option<&str>, known: &Option<Arc<str>>| said.is_some() && said != known.as_deref();
     metadata.classic.is_some()
@@ -524,7 +534,7 @@ fn is_changed(member: &ConsumerGroupMember, client: Client<'_>, request: &Consum
 }
 
 /// Returns the maximum size in bytes of the record that a new member with this heartbeat gets in `__consumer_offsets`.
-fn record_bytes(client: Client<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> usize {
+fn record_bytes(client: ClientIdentity<'_>, request: &ConsumerGroupHeartbeatRequest<'_>) -> usize {
     /// The maximum number of bytes that the length before a string takes in a record.
     const LENGTH: usize = 3;
     /// The maximum number of bytes that everything except strings takes in a member's record.

@@ -7,19 +7,19 @@ use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
 use super::context::ConsumerContext;
 use super::response::ConsumerHeartbeatResponse;
-use crate::group_history::{Departure, Event, RebalanceCause};
+use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use crate::records::Partitions;
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
     pub(super) fn leave_by_heartbeat(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<ConsumerHeartbeatResponse, ConsumerGroupError> {
         let group = match self.groups.get(request.group_id) {
@@ -33,7 +33,7 @@ impl Shard {
         };
         let (group, member) = (Arc::clone(&group.id), Arc::clone(member));
         if request.member_epoch != LEAVE_GROUP_STATIC_MEMBER_EPOCH {
-            let gone = [(Arc::clone(&member), Departure::Left("".into()))];
+            let gone = [(Arc::clone(&member), DepartureReason::Left("".into()))];
             self.remove_members(step, &group, &gone);
         } else if let Some(mut context) = self.consumer_context(step, &group) {
             context.leave_temporarily(&member);
@@ -50,7 +50,12 @@ impl Shard {
 
     /// Removes the members in `gone` from a consumer group. The group becomes a classic one if all remaining members use the
     /// classic protocol.
-    pub(super) fn remove_members(&mut self, step: &mut Step<'_>, group: &Arc<str>, gone: &[(Arc<str>, Departure)]) {
+    pub(super) fn remove_members(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        group: &Arc<str>,
+        gone: &[(Arc<str>, DepartureReason)],
+    ) {
         if self.downgrades_without(step, group, gone) {
             self.leave_to_classic_group(step, group, gone);
         } else if let Some(mut context) = self.consumer_context(step, group) {
@@ -72,12 +77,12 @@ impl ConsumerContext<'_, '_> {
         self.timers.cancel(&GroupTimer::Revocation(Arc::clone(&self.group.id), Arc::clone(id)));
     }
 
-    fn remove_all(&mut self, gone: &[(Arc<str>, Departure)]) {
+    fn remove_all(&mut self, gone: &[(Arc<str>, DepartureReason)]) {
         for (id, cause) in gone {
             let regex = self.group.members.get(id).and_then(|member| member.regex().cloned());
             self.remove(id);
             self.cancel_timers(id);
-            self.note(Event::Left { member: Arc::clone(id), cause: cause.clone() });
+            self.note(GroupEvent::Left { member: Arc::clone(id), cause: cause.clone() });
             // After the removal, which has lowered the number of subscribers.
             regex.iter().for_each(|regex| self.forget_unused(regex));
         }

@@ -12,7 +12,7 @@ use record::TopicId;
 
 use super::context::ConsumerContext;
 use crate::consumer_protocol::{Assignment, PROTOCOL_TYPE, Subscription, TopicPartitions};
-use crate::group_history::{Departure, Event, RebalanceCause};
+use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::classic_group::ClassicGroup;
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::groups::consumer_group::ConsumerGroup;
@@ -24,7 +24,7 @@ use crate::records::{
 };
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 const DISABLED: &str = "online upgrade is disabled.";
 const OF_OTHERS: &str = "the group does not use the consumer embedded protocol.";
@@ -41,7 +41,7 @@ impl Shard {
     /// The classic group cannot become a consumer group, or it is full.
     pub(super) fn make_consumer_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &str,
         joining: &str,
     ) -> Result<(), ConsumerGroupError> {
@@ -105,9 +105,9 @@ impl Shard {
     /// members use the classic protocol, the migration policy allows it, and the group fits in one record.
     pub(super) fn downgrades_without(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
-        gone: &[(Arc<str>, Departure)],
+        gone: &[(Arc<str>, DepartureReason)],
     ) -> bool {
         let Some(Group::Consumer(group)) = self.groups.get(name) else { return false };
         if group.classic_members == 0 {
@@ -127,15 +127,15 @@ impl Shard {
     /// Removes members from a consumer group and converts it to a classic group, whose members have to rejoin.
     pub(super) fn leave_to_classic_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
-        gone: &[(Arc<str>, Departure)],
+        gone: &[(Arc<str>, DepartureReason)],
     ) {
         if let Some(mut context) = self.consumer_context(step, name) {
             for (id, cause) in gone {
                 context.remove(id);
                 context.cancel_timers(id);
-                context.note(Event::Left { member: Arc::clone(id), cause: cause.clone() });
+                context.note(GroupEvent::Left { member: Arc::clone(id), cause: cause.clone() });
             }
         }
         let cause = gone.last().map(|(last, _)| RebalanceCause::Left(Arc::clone(last)));
@@ -146,7 +146,7 @@ impl Shard {
     /// use the classic protocol.
     pub(super) fn make_classic_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
         rebalance: Option<RebalanceCause>,
     ) {
@@ -155,7 +155,7 @@ impl Shard {
         let classic = context.downgraded();
         let tombstones = context.group.tombstones(name);
         context.cancel_all_timers();
-        context.note(Event::Converted { to: "classic" });
+        context.note(GroupEvent::Converted { to: "classic" });
         for tombstone in tombstones {
             self.replay_consumer(&tombstone);
             step.write(tombstone);
@@ -169,7 +169,7 @@ impl ConsumerContext<'_, '_> {
     /// Adds the members of a classic group to the new consumer group, with the classic group's generation as the epoch. The next
     /// change of the group leads to a new target assignment.
     fn adopt_members(&mut self, generation: i32, members: Vec<(Arc<str>, ConsumerGroupMember)>) {
-        self.note(Event::Converted { to: "consumer" });
+        self.note(GroupEvent::Converted { to: "consumer" });
         let group = || Arc::clone(&self.group.id);
         let mut records: Vec<Record> = Vec::new();
         for (id, member) in &members {

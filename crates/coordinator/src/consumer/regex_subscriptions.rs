@@ -20,7 +20,7 @@ use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::ResolvedRegularExpression;
-use crate::{Client, Record};
+use crate::{ClientIdentity, Record};
 
 /// The minimum time between two updates of the topics that match regular expressions, when topics are created or deleted.
 const REFRESH_MIN: Duration = Duration::from_secs(10);
@@ -53,7 +53,12 @@ impl ConsumerGroup {
 impl ConsumerContext<'_, '_> {
     /// Updates the matching topics when a member subscribes to another regular expression. Removes the topics of `before` if no
     /// subscriber is left, and finds those of `after` if they are unknown.
-    pub(super) fn replace_regex(&mut self, client: Client<'_>, before: Option<&Arc<str>>, after: Option<&Arc<str>>) {
+    pub(super) fn replace_regex(
+        &mut self,
+        client: ClientIdentity<'_>,
+        before: Option<&Arc<str>>,
+        after: Option<&Arc<str>>,
+    ) {
         if let Some(before) = before {
             self.forget_unused(before);
         }
@@ -87,7 +92,7 @@ impl ConsumerContext<'_, '_> {
 
     /// Updates the topics that match the regular expression of the member `id`, which belongs to `client`, if they are outdated.
     /// Returns whether the expression matches other topics than before.
-    pub(super) fn refresh_regex(&mut self, client: Client<'_>, id: &Arc<str>) -> bool {
+    pub(super) fn refresh_regex(&mut self, client: ClientIdentity<'_>, id: &Arc<str>) -> bool {
         let member = &self.group.members[id];
         let Some(regex) = member.regex().filter(|_| self.has_outdated_regex(member)).cloned() else { return false };
         // The other expressions are only marked. Each is resolved with the authorization of its own subscriber.
@@ -112,7 +117,7 @@ impl ConsumerContext<'_, '_> {
 
     /// Finds the topics that one regular expression matches now and that the client may know, and writes them to its record.
     /// Returns whether they changed.
-    fn resolve(&mut self, client: Client<'_>, regex: &Arc<str>) -> bool {
+    fn resolve(&mut self, client: ClientIdentity<'_>, regex: &Arc<str>) -> bool {
         self.group.volatile.outdated_regexes.remove(regex);
         let topics = self.matches(client, regex);
         // Equal matches get no record, so a regular refresh causes no rebalance.
@@ -129,7 +134,7 @@ impl ConsumerContext<'_, '_> {
         true
     }
 
-    fn matches(&mut self, client: Client<'_>, expression: &Arc<str>) -> BTreeSet<Arc<str>> {
+    fn matches(&mut self, client: ClientIdentity<'_>, expression: &Arc<str>) -> BTreeSet<Arc<str>> {
         if !self.group.volatile.compiled.contains_key(expression) {
             // The expression was checked when the member joined. Only a record from another version of the software can contain
             // one that does not compile here.

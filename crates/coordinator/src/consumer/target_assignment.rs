@@ -9,7 +9,7 @@ use metadata::Topic;
 
 use super::context::ConsumerContext;
 use crate::assignor::{Assignor, GroupSpec, NO_OWNER, Subscriber};
-use crate::group_history::Event;
+use crate::group_history::GroupEvent;
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::records::{Partitions, TargetAssignmentMetadata};
 use crate::runtime::timers::GroupTimer;
@@ -84,7 +84,7 @@ impl ConsumerContext<'_, '_> {
         };
         let (group, generation) = (Arc::clone(&self.group.id), value.assignment_epoch);
         self.apply(Record::ConsumerGroupTargetAssignmentMetadata { group, value: Some(value) });
-        self.note(Event::Assigned { generation, assigning: Duration::ZERO });
+        self.note(GroupEvent::Assigned { generation, assigning: Duration::ZERO });
         let began = self.step.now.monotonic;
         self.group.volatile.reconciling =
             Some(ReconciliationProgress { epoch: generation, began, completions: 0, noted: false });

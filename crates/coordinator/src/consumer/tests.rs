@@ -37,7 +37,7 @@ pub(super) struct Fixture {
     /// The records that the last request or timer of the test wrote to the log.
     pub(super) written: Vec<Record>,
     /// The responses to JoinGroup and SyncGroup requests that the last request or timer of the test produced.
-    pub(super) responses: Vec<(crate::Ticket, crate::Response)>,
+    pub(super) responses: Vec<(crate::RequestTicket, crate::Response)>,
     /// The topics that the clients of the next requests may not know.
     pub(super) hidden: Vec<&'static str>,
     steps: u64,
@@ -81,7 +81,7 @@ pub(super) fn heartbeat_with<'a>(member: &'a str, epoch: i32, has: &Partitions) 
 }
 
 /// Runs all expired timers except those for the expiry of offsets.
-fn tick(shard: &mut Shard, step: &mut Step<'_>) {
+fn tick(shard: &mut Shard, step: &mut CoordinatorStep<'_>) {
     while let Some(timer) = shard.timers.take_due(step.now.monotonic) {
         match timer {
             GroupTimer::Session(group, member) => shard.session_ended(step, &group, &member),
@@ -158,12 +158,12 @@ impl Fixture {
         Timestamp(1_700_000_000_000 + self.now.as_millis() as i64)
     }
 
-    pub(super) fn step<T>(&mut self, run: impl FnOnce(&mut Shard, &mut Step<'_>) -> T) -> T {
+    pub(super) fn step<T>(&mut self, run: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>) -> T) -> T {
         self.steps += 1;
         let mut fresh = [9; 16];
         fresh[..8].copy_from_slice(&self.steps.to_be_bytes());
         let now = Now { wall: self.wall(), monotonic: self.now };
-        let mut step = Step::new(now, &self.image, Uuid(fresh));
+        let mut step = CoordinatorStep::new(now, &self.image, Uuid(fresh));
         let result = run(&mut self.shard, &mut step);
         (self.written, self.responses) = step.into_effects();
         self.log.extend(self.written.iter().cloned());
@@ -181,7 +181,7 @@ impl Fixture {
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> ConsumerHeartbeatResponse {
         let hidden = self.hidden.clone();
-        let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|topic| !hidden.contains(&topic) };
+        let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|topic| !hidden.contains(&topic) };
         self.step(|shard, step| shard.consumer_group_heartbeat(step, client, version, request))
     }
 
@@ -228,7 +228,7 @@ impl Fixture {
     }
 
     /// Returns the events in the history of the group.
-    pub(super) fn events(&self) -> Vec<Event> {
+    pub(super) fn events(&self) -> Vec<GroupEvent> {
         self.shard.history().of("g").map(|entry| entry.event.clone()).collect()
     }
 

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::context::ConsumerContext;
-use crate::group_history::Departure;
+use crate::group_history::DepartureReason;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
-use crate::{Shard, Step};
+use crate::{CoordinatorStep, Shard};
 
 impl Shard {
-    pub(crate) fn loaded_consumer(&mut self, step: &mut Step<'_>) {
+    pub(crate) fn loaded_consumer(&mut self, step: &mut CoordinatorStep<'_>) {
         let groups: Vec<Arc<str>> =
             self.groups.iter().filter(|(_, g)| matches!(g, Group::Consumer(_))).map(|(id, _)| Arc::clone(id)).collect();
         for id in groups {
@@ -22,35 +22,52 @@ impl Shard {
     }
 
     /// Removes a member of a consumer group that sent no heartbeat within its session timeout.
-    pub(crate) fn consumer_session_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
+    pub(crate) fn consumer_session_ended(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        group: &Arc<str>,
+        member: &Arc<str>,
+    ) {
         let session = self
             .consumer_context(step, group)
             .and_then(|context| Some(context.session_timeout_of(context.group.members.get(member)?)));
         if let Some(session) = session {
-            self.remove_members(step, group, &[(Arc::clone(member), Departure::SessionTimeout(session))]);
+            self.remove_members(step, group, &[(Arc::clone(member), DepartureReason::SessionTimeout(session))]);
         }
     }
 
-    pub(crate) fn revocation_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
+    pub(crate) fn revocation_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
         let waits = |member: &ConsumerGroupMember| member.state == MemberState::UnrevokedPartitions;
-        self.rebalance_timed_out(step, group, member, waits, Departure::RevocationTimeout);
+        self.rebalance_timed_out(step, group, member, waits, DepartureReason::RevocationTimeout);
     }
 
-    pub(crate) fn classic_rejoin_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
-        self.rebalance_timed_out(step, group, member, |member| member.classic().is_some(), Departure::RebalanceTimeout);
+    pub(crate) fn classic_rejoin_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
+        self.rebalance_timed_out(
+            step,
+            group,
+            member,
+            |member| member.classic().is_some(),
+            DepartureReason::RebalanceTimeout,
+        );
     }
 
-    pub(crate) fn classic_sync_ended(&mut self, step: &mut Step<'_>, group: &Arc<str>, member: &Arc<str>) {
-        self.rebalance_timed_out(step, group, member, |member| member.classic().is_some(), Departure::SyncTimeout);
+    pub(crate) fn classic_sync_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
+        self.rebalance_timed_out(
+            step,
+            group,
+            member,
+            |member| member.classic().is_some(),
+            DepartureReason::SyncTimeout,
+        );
     }
 
     fn rebalance_timed_out(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         group: &Arc<str>,
         member: &Arc<str>,
         waits: impl Fn(&ConsumerGroupMember) -> bool,
-        departure: impl Fn(Duration) -> Departure,
+        departure: impl Fn(Duration) -> DepartureReason,
     ) {
         let Some(context) = self.consumer_context(step, group) else { return };
         // The member may have left or done its part since the timer was set.
@@ -59,7 +76,7 @@ impl Shard {
         self.remove_members(step, group, &[(Arc::clone(member), departure)]);
     }
 
-    pub(crate) fn assignment_due(&mut self, step: &mut Step<'_>, group: &Arc<str>) {
+    pub(crate) fn assignment_due(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>) {
         if let Some(mut context) = self.consumer_context(step, group)
             && !context.group.is_empty()
         {

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::{Departure, Event, HistoryEntry, RebalanceCause};
+use super::{DepartureReason, GroupEvent, HistoryEntry, RebalanceCause};
 
 /// A duration that is printed in a form for people: `300 ms`, `4.2 s`, `5 min 3 s`.
 struct HumanDuration(Duration);
@@ -40,10 +40,10 @@ impl fmt::Display for HistoryEntry {
     }
 }
 
-impl fmt::Display for Event {
+impl fmt::Display for GroupEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Event::Joined { member, instance, client_id, client_host, reason } => {
+            GroupEvent::Joined { member, instance, client_id, client_host, reason } => {
                 let (member, client, host) =
                     (member.escape_debug(), client_id.escape_debug(), client_host.escape_debug());
                 write!(f, "Member {member} (client {client} at {host}")?;
@@ -52,62 +52,62 @@ impl fmt::Display for Event {
                 }
                 write!(f, ") joined{}.", ClientReason(reason))
             }
-            Event::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
-            Event::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
-            Event::Generation { generation, members, leader, joining } => {
+            GroupEvent::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
+            GroupEvent::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
+            GroupEvent::Generation { generation, members, leader, joining } => {
                 let plural = if *members == 1 { "member" } else { "members" };
                 let (leader, joining) = (leader.escape_debug(), HumanDuration(*joining));
                 write!(f, "Generation {generation} has {members} {plural}, led by {leader}; joining took {joining}.")
             }
-            Event::Assigned { generation, assigning } => {
+            GroupEvent::Assigned { generation, assigning } => {
                 write!(
                     f,
                     "The assignment of generation {generation} is complete; assigning took {}.",
                     HumanDuration(*assigning)
                 )
             }
-            Event::Epoch { epoch, cause } => write!(f, "The group epoch is {epoch} because {cause}."),
-            Event::Reconciled { epoch, members, reconciling } => {
+            GroupEvent::Epoch { epoch, cause } => write!(f, "The group epoch is {epoch} because {cause}."),
+            GroupEvent::Reconciled { epoch, members, reconciling } => {
                 let took = HumanDuration(*reconciling);
                 write!(
                     f,
                     "All {members} members have their whole assignment at epoch {epoch}; reconciling took {took}."
                 )
             }
-            Event::Fenced { member, epoch } => {
+            GroupEvent::Fenced { member, epoch } => {
                 write!(f, "Member {} was fenced: it came with epoch {epoch}.", member.escape_debug())
             }
-            Event::Converted { to } => write!(f, "The group changed to the {to} protocol."),
+            GroupEvent::Converted { to } => write!(f, "The group changed to the {to} protocol."),
         }
     }
 }
 
-impl fmt::Display for Departure {
+impl fmt::Display for DepartureReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Departure::Left(reason) => write!(f, "left{}", ClientReason(reason)),
-            Departure::Removed(reason) => write!(f, "was removed by an operator{}", ClientReason(reason)),
-            Departure::SessionTimeout(timeout) => {
+            DepartureReason::Left(reason) => write!(f, "left{}", ClientReason(reason)),
+            DepartureReason::Removed(reason) => write!(f, "was removed by an operator{}", ClientReason(reason)),
+            DepartureReason::SessionTimeout(timeout) => {
                 write!(f, "was removed: no heartbeat came within the session timeout of {}", HumanDuration(*timeout))
             }
-            Departure::RebalanceTimeout(timeout) => {
+            DepartureReason::RebalanceTimeout(timeout) => {
                 write!(
                     f,
                     "was removed: it did not join again within the rebalance timeout of {}",
                     HumanDuration(*timeout)
                 )
             }
-            Departure::RevocationTimeout(timeout) => {
+            DepartureReason::RevocationTimeout(timeout) => {
                 write!(
                     f,
                     "was removed: it did not revoke its partitions within the rebalance timeout of {}",
                     HumanDuration(*timeout)
                 )
             }
-            Departure::SyncTimeout(timeout) => {
+            DepartureReason::SyncTimeout(timeout) => {
                 write!(f, "was removed: it did not sync within the rebalance timeout of {}", HumanDuration(*timeout))
             }
-            Departure::Replaced => f.write_str("was replaced by a member with the same group.instance.id"),
+            DepartureReason::Replaced => f.write_str("was replaced by a member with the same group.instance.id"),
         }
     }
 }
@@ -139,8 +139,8 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    fn joined(instance: Option<&str>, reason: &str) -> Event {
-        Event::Joined {
+    fn joined(instance: Option<&str>, reason: &str) -> GroupEvent {
+        GroupEvent::Joined {
             member: member(),
             instance: instance.map(Into::into),
             client_id: "app".into(),
@@ -149,66 +149,66 @@ mod tests {
         }
     }
 
-    fn left(cause: Departure) -> Event {
-        Event::Left { member: member(), cause }
+    fn left(cause: DepartureReason) -> GroupEvent {
+        GroupEvent::Left { member: member(), cause }
     }
 
     #[test]
     fn every_event_of_a_member_is_a_sentence() {
-        let says = |event: Event, sentence: &str| assert_eq!(event.to_string(), sentence);
+        let says = |event: GroupEvent, sentence: &str| assert_eq!(event.to_string(), sentence);
         says(joined(None, ""), "Member m-1 (client app at /10.0.0.7) joined.");
         says(
             joined(Some("i"), "fresh start"),
             "Member m-1 (client app at /10.0.0.7, static as i) joined: fresh start.",
         );
-        says(left(Departure::Left("done".into())), "Member m-1 left: done.");
-        says(left(Departure::Left("".into())), "Member m-1 left.");
-        says(left(Departure::Removed("".into())), "Member m-1 was removed by an operator.");
+        says(left(DepartureReason::Left("done".into())), "Member m-1 left: done.");
+        says(left(DepartureReason::Left("".into())), "Member m-1 left.");
+        says(left(DepartureReason::Removed("".into())), "Member m-1 was removed by an operator.");
         says(
-            left(Departure::SessionTimeout(millis(45_000))),
+            left(DepartureReason::SessionTimeout(millis(45_000))),
             "Member m-1 was removed: no heartbeat came within the session timeout of 45 s.",
         );
         says(
-            left(Departure::RebalanceTimeout(millis(300_000))),
+            left(DepartureReason::RebalanceTimeout(millis(300_000))),
             "Member m-1 was removed: it did not join again within the rebalance timeout of 5 min.",
         );
         says(
-            left(Departure::RevocationTimeout(millis(303_000))),
+            left(DepartureReason::RevocationTimeout(millis(303_000))),
             "Member m-1 was removed: it did not revoke its partitions within the rebalance timeout of 5 min 3 s.",
         );
         says(
-            left(Departure::SyncTimeout(millis(1_500))),
+            left(DepartureReason::SyncTimeout(millis(1_500))),
             "Member m-1 was removed: it did not sync within the rebalance timeout of 1.5 s.",
         );
-        says(left(Departure::Replaced), "Member m-1 was replaced by a member with the same group.instance.id.");
+        says(left(DepartureReason::Replaced), "Member m-1 was replaced by a member with the same group.instance.id.");
         says(
-            Event::Reconciled { epoch: 4, members: 3, reconciling: Duration::from_millis(1_200) },
+            GroupEvent::Reconciled { epoch: 4, members: 3, reconciling: Duration::from_millis(1_200) },
             "All 3 members have their whole assignment at epoch 4; reconciling took 1.2 s.",
         );
-        says(Event::Fenced { member: member(), epoch: 3 }, "Member m-1 was fenced: it came with epoch 3.");
+        says(GroupEvent::Fenced { member: member(), epoch: 3 }, "Member m-1 was fenced: it came with epoch 3.");
     }
 
     #[test]
     fn every_event_of_a_group_is_a_sentence() {
-        let says = |event: Event, sentence: &str| assert_eq!(event.to_string(), sentence);
-        let began = |cause| Event::RebalanceBegan { cause };
+        let says = |event: GroupEvent, sentence: &str| assert_eq!(event.to_string(), sentence);
+        let began = |cause| GroupEvent::RebalanceBegan { cause };
         says(began(RebalanceCause::Joined(member())), "A rebalance began because member m-1 joined.");
         says(began(RebalanceCause::Left(member())), "A rebalance began because member m-1 is gone.");
         says(began(RebalanceCause::Changed(member())), "A rebalance began because member m-1 joined again.");
         says(began(RebalanceCause::Topics), "A rebalance began because subscribed topics changed.");
         says(began(RebalanceCause::AssignmentLost), "A rebalance began because an assignment could not be written.");
-        let regex = Event::Epoch { epoch: 9, cause: RebalanceCause::Regex };
+        let regex = GroupEvent::Epoch { epoch: 9, cause: RebalanceCause::Regex };
         says(regex, "The group epoch is 9 because a subscribed regular expression matches other topics.");
-        let generation = Event::Generation { generation: 7, members: 1, leader: member(), joining: millis(300) };
+        let generation = GroupEvent::Generation { generation: 7, members: 1, leader: member(), joining: millis(300) };
         says(generation, "Generation 7 has 1 member, led by m-1; joining took 300 ms.");
-        let assigned = Event::Assigned { generation: 7, assigning: millis(4_250) };
+        let assigned = GroupEvent::Assigned { generation: 7, assigning: millis(4_250) };
         says(assigned, "The assignment of generation 7 is complete; assigning took 4.2 s.");
-        says(Event::Converted { to: "consumer" }, "The group changed to the consumer protocol.");
+        says(GroupEvent::Converted { to: "consumer" }, "The group changed to the consumer protocol.");
     }
 
     #[test]
     fn a_reason_cannot_forge_another_line() {
-        let sentence = left(Departure::Left("x\nMember admin left.".into())).to_string();
+        let sentence = left(DepartureReason::Left("x\nMember admin left.".into())).to_string();
         assert_eq!(sentence, r"Member m-1 left: x\nMember admin left.");
     }
 }

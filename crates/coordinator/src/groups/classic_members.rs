@@ -7,7 +7,7 @@ use std::time::Duration;
 use wire::messages::join_group::JoinGroupRequest;
 
 use crate::records::MemberMetadata;
-use crate::{JoinedMember, Ticket};
+use crate::{JoinedMember, RequestTicket};
 
 /// The name of a protocol that a member supports, such as an assignor, and the member's subscription in the format of that
 /// protocol.
@@ -34,8 +34,8 @@ pub(crate) struct ClassicGroupMember {
     pub(crate) is_new: bool,
     /// `true` if the member has not yet requested its assignment of this generation by SyncGroup.
     pub(crate) has_to_sync: bool,
-    pub(crate) joining: Option<Ticket>,
-    pub(crate) syncing: Option<Ticket>,
+    pub(crate) joining: Option<RequestTicket>,
+    pub(crate) syncing: Option<RequestTicket>,
 }
 
 impl ClassicGroupMember {
@@ -246,7 +246,7 @@ impl ClassicGroupMembers {
 
     /// Stores the ticket of the parked JoinGroup request of the member at position `slot` of the member list; `None` when no
     /// request is parked any more. Returns the previous ticket.
-    pub(crate) fn set_joining(&mut self, slot: usize, ticket: Option<Ticket>) -> Option<Ticket> {
+    pub(crate) fn set_joining(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
         let before = std::mem::replace(&mut self.slots[slot].joining, ticket);
         self.joining += usize::from(ticket.is_some());
         self.joining -= usize::from(before.is_some());
@@ -255,7 +255,7 @@ impl ClassicGroupMembers {
 
     /// Stores the ticket of the parked SyncGroup request of the member at position `slot` of the member list; `None` when no
     /// request is parked any more. Returns the previous ticket.
-    pub(crate) fn set_syncing(&mut self, slot: usize, ticket: Option<Ticket>) -> Option<Ticket> {
+    pub(crate) fn set_syncing(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
         std::mem::replace(&mut self.slots[slot].syncing, ticket)
     }
 

@@ -10,7 +10,7 @@ use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestPart
 use crate::groups::classic_group::ClassicGroup;
 use crate::records::OffsetCommit;
 use crate::shard::Group;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 /// The values of an OffsetCommit request that apply to all its partitions, such as the group.
 pub(super) struct OffsetCommitContext {
@@ -32,7 +32,7 @@ impl Shard {
     /// The caller must have removed unknown topics and partitions, and added missing topic names.
     pub fn offset_commit(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         version: i16,
         request: &OffsetCommitRequest<'_>,
     ) -> Vec<ErrorCode> {
@@ -54,7 +54,7 @@ impl Shard {
 
     fn commit_topic(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         commit: &OffsetCommitContext,
         topic: &OffsetCommitRequestTopic<'_>,
         errors: &mut Vec<ErrorCode>,
@@ -90,7 +90,7 @@ impl Shard {
 
     pub(super) fn committed(
         &self,
-        step: &Step<'_>,
+        step: &CoordinatorStep<'_>,
         commit: &OffsetCommitContext,
         topic_id: TopicId,
         partition: &OffsetCommitRequestPartition<'_>,

@@ -9,7 +9,7 @@ use wire::messages::offset_delete::OffsetDeleteRequest;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
 use crate::runtime::timers::GroupTimer;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
     /// Removes the committed offsets that an OffsetDelete request names (KIP-496). Returns one error code for each partition, in
@@ -19,7 +19,7 @@ impl Shard {
     /// The group does not exist, or it has members whose subscriptions are unknown.
     pub fn offset_delete(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         request: &OffsetDeleteRequest<'_>,
     ) -> Result<Vec<ErrorCode>, ErrorCode> {
         if request.group_id.is_empty() {
@@ -55,7 +55,7 @@ impl Shard {
     }
 
     /// Deletes a group that has no members, with its committed offsets (DeleteGroups). Returns the error code of the response.
-    pub fn delete_group(&mut self, step: &mut Step<'_>, group: &str) -> ErrorCode {
+    pub fn delete_group(&mut self, step: &mut CoordinatorStep<'_>, group: &str) -> ErrorCode {
         let Some((name, found)) = self.groups.get_key_value(group) else { return ErrorCode::GROUP_ID_NOT_FOUND };
         if !found.is_empty() {
             return ErrorCode::NON_EMPTY_GROUP;
@@ -78,7 +78,7 @@ impl Shard {
 
     /// Removes the committed offsets of deleted topics from all groups: some at once, the others later by a timer. Offsets of a
     /// newer topic with the same name stay.
-    pub fn topics_deleted(&mut self, step: &mut Step<'_>, topics: &[(Arc<str>, TopicId)]) {
+    pub fn topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
         self.offsets.deleted.next.extend_from_slice(topics);
         // A scan that is under way takes these topics up when it has ended.
         if self.timers.due(&GroupTimer::DeletedTopics).is_none() {
@@ -87,7 +87,7 @@ impl Shard {
     }
 
     /// Removes the next part of the committed offsets that belong to deleted topics.
-    pub(crate) fn delete_offsets_of_deleted_topics(&mut self, step: &mut Step<'_>) {
+    pub(crate) fn delete_offsets_of_deleted_topics(&mut self, step: &mut CoordinatorStep<'_>) {
         let before = step.records().len();
         loop {
             let deleted = &mut self.offsets.deleted;
@@ -114,13 +114,19 @@ impl Shard {
         }
     }
 
-    pub(super) fn delete_offset(&mut self, step: &mut Step<'_>, group: &Arc<str>, topic: &Arc<str>, partition: i32) {
+    pub(super) fn delete_offset(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        group: &Arc<str>,
+        topic: &Arc<str>,
+        partition: i32,
+    ) {
         let (group, topic) = (Arc::clone(group), Arc::clone(topic));
         self.apply_record(step, Record::OffsetCommit { group, topic, partition, value: None });
     }
 
     /// Removes a group that has neither members nor offsets by writing tombstones for its records.
-    pub(super) fn delete_group_records(&mut self, step: &mut Step<'_>, name: &Arc<str>) {
+    pub(super) fn delete_group_records(&mut self, step: &mut CoordinatorStep<'_>, name: &Arc<str>) {
         let tombstones = self.groups.get(name).map(|group| group.tombstones(name));
         for tombstone in tombstones.into_iter().flatten() {
             self.apply_record(step, tombstone);

@@ -13,7 +13,7 @@ use crate::groups::committed_offsets::ExpiryCursor;
 use crate::records::OffsetCommit;
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
-use crate::{Shard, Step};
+use crate::{CoordinatorStep, Shard};
 
 /// The maximum number of records that are written at a time to remove expired offsets and empty groups. The last group may add a
 /// few more.
@@ -24,7 +24,7 @@ pub(super) const STEP_INTERVAL: Duration = Duration::from_millis(1);
 
 impl Shard {
     /// Removes the next part of the expired offsets, and sets the timer for the part after it or for the next scan.
-    pub(crate) fn expire_offsets(&mut self, step: &mut Step<'_>) {
+    pub(crate) fn expire_offsets(&mut self, step: &mut CoordinatorStep<'_>) {
         self.offsets.expiry_from = self.expire_some(step);
         let pause = match self.offsets.expiry_from {
             Some(_) => STEP_INTERVAL,
@@ -35,7 +35,7 @@ impl Shard {
 
     /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call continues;
     /// `None` when all groups were scanned.
-    fn expire_some(&mut self, step: &mut Step<'_>) -> Option<ExpiryCursor> {
+    fn expire_some(&mut self, step: &mut CoordinatorStep<'_>) -> Option<ExpiryCursor> {
         let clock = self.offsets.expiry_clock(step.now);
         let before = step.records().len();
         let mut from = self.offsets.expiry_from.take();
@@ -65,7 +65,7 @@ impl Shard {
     /// `None` if the group has no more. Also removes a group that has neither members nor offsets left.
     fn expire_group(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
         from: Option<&str>,
         clock: i64,

@@ -9,7 +9,7 @@ use wire::ErrorCode;
 use super::CommittedPartition;
 use crate::groups::committed_offsets::GroupOffsets;
 use crate::records::OffsetCommit;
-use crate::{Shard, Step};
+use crate::{CoordinatorStep, Shard};
 
 impl Shard {
     /// Returns the committed offsets of one group for OffsetFetch: those of the given partitions, or all. `member` has the member
@@ -20,7 +20,7 @@ impl Shard {
     /// The group does not have the member, or the member is in another epoch.
     pub fn offset_fetch(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         group: &str,
         member: Option<(&str, i32)>,
         partitions: Option<&[(&str, i32)]>,

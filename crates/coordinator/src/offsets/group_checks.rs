@@ -8,7 +8,7 @@ use wire::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopi
 
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::shard::Group;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 /// The time from which the committed offsets of a group expire (KIP-211).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl Shard {
     /// exists.
     pub(super) fn validate_offset_commit(
         &mut self,
-        step: &mut Step<'_>,
+        step: &mut CoordinatorStep<'_>,
         version: i16,
         request: &OffsetCommitRequest<'_>,
     ) -> Result<Arc<str>, ErrorCode> {

@@ -21,7 +21,7 @@ use crate::records::{
     ClassicMemberMetadata, ConsumerGroupMemberMetadata, ConsumerGroupMetadata, CurrentMemberAssignment, GroupMetadata,
     MemberMetadata, OffsetCommit, PartitionEpochs, Partitions,
 };
-use crate::{Now, Record, Settings, Shard, Step};
+use crate::{CoordinatorStep, Now, Record, Settings, Shard};
 
 /// The wall-clock time at the beginning of each test, in milliseconds since 1970.
 pub(crate) const START: i64 = 1_700_000_000_000;
@@ -84,9 +84,9 @@ impl Fixture {
     }
 
     /// Calls a method of the shard at the current time of the test. Returns its result, and the records that it wrote.
-    pub(crate) fn call<T>(&mut self, call: impl FnOnce(&mut Shard, &mut Step<'_>) -> T) -> (T, Vec<Record>) {
+    pub(crate) fn call<T>(&mut self, call: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>) -> T) -> (T, Vec<Record>) {
         let now = Now { wall: Timestamp(self.wall), monotonic: self.run };
-        let mut step = Step::new(now, &self.image, Uuid([9; 16]));
+        let mut step = CoordinatorStep::new(now, &self.image, Uuid([9; 16]));
         let result = call(&mut self.shard, &mut step);
         let (records, responses) = step.into_effects();
         assert!(responses.is_empty());

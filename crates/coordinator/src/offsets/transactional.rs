@@ -15,12 +15,16 @@ use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::pending_offsets::CommittedOffset;
 use crate::shard::Group;
 use crate::transactions::ProducerIdentity;
-use crate::{Record, Shard, Step};
+use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
     /// Stores the offsets in a TxnOffsetCommit request until the transaction of the producer ends. Returns one error code for each
     /// partition, in the order of the request. The caller must have removed unknown topics and partitions.
-    pub fn txn_offset_commit(&mut self, step: &mut Step<'_>, request: &TxnOffsetCommitRequest<'_>) -> Vec<ErrorCode> {
+    pub fn txn_offset_commit(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        request: &TxnOffsetCommitRequest<'_>,
+    ) -> Vec<ErrorCode> {
         let partitions = request.topics.iter().map(|topic| topic.partitions.len()).sum();
         let group = match self.validate_txn_offset_commit(step.image, request) {
             Ok(group) => group,

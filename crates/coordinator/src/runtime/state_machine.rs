@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use record::{ProducerId, TopicId, TransactionResult};
 
-use crate::Step;
+use crate::CoordinatorStep;
 use crate::records::StoredRecord;
 
 /// The state of one partition of an internal topic, on which the leader of the partition runs a coordinator.
-pub trait PartitionState: Sized + Send + 'static {
+pub trait CoordinatorStateMachine: Sized + Send + 'static {
     /// The records of the topic.
     type Record: StoredRecord;
     /// The responses to requests that wait for a later change.
@@ -35,17 +35,18 @@ pub trait PartitionState: Sized + Send + 'static {
     fn replay_end(&mut self, producer: ProducerId, result: TransactionResult);
 
     /// Begins the work of the coordinator after the last record of the log was replayed.
-    fn loaded(&mut self, step: &mut StateStep<'_, Self>);
+    fn loaded(&mut self, step: &mut StateMachineStep<'_, Self>);
 
     /// Runs all timers that have expired.
-    fn tick(&mut self, step: &mut StateStep<'_, Self>);
+    fn tick(&mut self, step: &mut StateMachineStep<'_, Self>);
 
-    /// Returns the monotonic time until which [`PartitionState::tick`] has nothing to do; `None` without timers.
+    /// Returns the monotonic time until which [`CoordinatorStateMachine::tick`] has nothing to do; `None` without timers.
     fn next_due(&self) -> Option<Duration>;
 
     /// Adapts the state to the deletion of topics, which have these names and ids.
-    fn topics_deleted(&mut self, step: &mut StateStep<'_, Self>, topics: &[(Arc<str>, TopicId)]);
+    fn topics_deleted(&mut self, step: &mut StateMachineStep<'_, Self>, topics: &[(Arc<str>, TopicId)]);
 }
 
 /// The step of a partition's state, with the types of its records and responses.
-pub type StateStep<'s, S> = Step<'s, <S as PartitionState>::Record, <S as PartitionState>::Response>;
+pub type StateMachineStep<'s, S> =
+    CoordinatorStep<'s, <S as CoordinatorStateMachine>::Record, <S as CoordinatorStateMachine>::Response>;

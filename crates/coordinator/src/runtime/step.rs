@@ -6,7 +6,7 @@ use metadata::Image;
 use record::{Timestamp, Uuid};
 
 use super::producer_identity::ProducerIdentity;
-use crate::{Record, Response, Ticket};
+use crate::{Record, RequestTicket, Response};
 
 /// The current time by the wall clock and by the monotonic clock.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +18,7 @@ pub struct Now {
 }
 
 /// The input of one call to a [`crate::Shard`]. Collects the records and responses that result from the call.
-pub struct Step<'s, R = Record, A = Response> {
+pub struct CoordinatorStep<'s, R = Record, A = Response> {
     /// The time at which the shard is called.
     pub now: Now,
     /// The cluster metadata, from which the shard reads topics and configs.
@@ -26,15 +26,15 @@ pub struct Step<'s, R = Record, A = Response> {
     /// A random id for a new member. One call to a shard needs at most one.
     pub fresh_id: Uuid,
     records: Vec<R>,
-    responses: Vec<(Ticket, A)>,
+    responses: Vec<(RequestTicket, A)>,
     /// The producer in whose transaction the records are written; `None` if they count at once.
     transaction: Option<ProducerIdentity>,
 }
 
-impl<'s, R, A> Step<'s, R, A> {
+impl<'s, R, A> CoordinatorStep<'s, R, A> {
     /// Creates a step without records and responses, as the input of one call to a shard.
-    pub fn new(now: Now, image: &'s Image, fresh_id: Uuid) -> Step<'s, R, A> {
-        Step { now, image, fresh_id, records: Vec::new(), responses: Vec::new(), transaction: None }
+    pub fn new(now: Now, image: &'s Image, fresh_id: Uuid) -> CoordinatorStep<'s, R, A> {
+        CoordinatorStep { now, image, fresh_id, records: Vec::new(), responses: Vec::new(), transaction: None }
     }
 
     /// Adds a record to those that the caller appends to the log. The record must already have been applied to the state.
@@ -44,7 +44,7 @@ impl<'s, R, A> Step<'s, R, A> {
 
     /// Adds the response to a request, the present one or a parked one. The caller sends the response when the records of this
     /// call to the shard are committed.
-    pub fn respond(&mut self, ticket: Ticket, response: A) {
+    pub fn respond(&mut self, ticket: RequestTicket, response: A) {
         self.responses.push((ticket, response));
     }
 
@@ -60,7 +60,7 @@ impl<'s, R, A> Step<'s, R, A> {
 
     /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses, each with the
     /// ticket of its request.
-    pub fn into_effects(self) -> (Vec<R>, Vec<(Ticket, A)>) {
+    pub fn into_effects(self) -> (Vec<R>, Vec<(RequestTicket, A)>) {
         (self.records, self.responses)
     }
 

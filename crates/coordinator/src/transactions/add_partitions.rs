@@ -7,11 +7,11 @@ use wire::ErrorCode;
 
 use super::records::{Transaction, TransactionState};
 use super::state_transitions::EPOCH_MAX;
-use super::{ProducerIdentity, TransactionPartitions, TransactionStep, TransactionTimer, Transactions, after};
+use super::{ProducerIdentity, TransactionPartitions, TransactionStep, TransactionTimer, TransactionalIdStates, after};
 
 /// The sender of a request in a transaction.
 #[derive(Clone, Copy, Debug)]
-pub struct TransactionSender<'r> {
+pub struct TransactionalProducerIdentity<'r> {
     /// The transactional id.
     pub transactional_id: &'r str,
     /// The id and epoch with which the producer writes.
@@ -20,7 +20,7 @@ pub struct TransactionSender<'r> {
     pub has_own_epochs: bool,
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Adds partitions to the transaction of a producer, which begins with the first ones.
     ///
     /// # Errors
@@ -28,7 +28,7 @@ impl Transactions {
     pub fn add_partitions(
         &mut self,
         step: &mut TransactionStep<'_>,
-        sender: &TransactionSender<'_>,
+        sender: &TransactionalProducerIdentity<'_>,
         partitions: &TransactionPartitions,
     ) -> Result<(), ErrorCode> {
         let (id, transaction) = self.known(sender.transactional_id)?;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use record::{ProducerEpoch, ProducerId, TransactionResult};
 use wire::ErrorCode;
 
-use super::add_partitions::TransactionSender;
+use super::add_partitions::TransactionalProducerIdentity;
 use super::records::{Transaction, TransactionState};
 use super::state_transitions::{EPOCH_MAX, next_epoch};
-use super::{ProducerIdentity, TransactionError, TransactionPartitions, TransactionStep, Transactions};
+use super::{ProducerIdentity, TransactionError, TransactionPartitions, TransactionStep, TransactionalIdStates};
 
 /// A transaction whose end is decided. Its partitions still need a marker.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ending {
+pub struct DecidedTransaction {
     /// The transactional id.
     pub transactional_id: Arc<str>,
     /// The id and epoch of the markers.
@@ -33,7 +33,7 @@ enum EndTxnAction {
     Repeated,
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Ends the transaction of a producer. Returns the id and epoch with which the producer continues; those of version 1 stay the
     /// same. `fresh` is an unused producer id.
     ///
@@ -43,7 +43,7 @@ impl Transactions {
     pub fn end(
         &mut self,
         step: &mut TransactionStep<'_>,
-        sender: &TransactionSender<'_>,
+        sender: &TransactionalProducerIdentity<'_>,
         result: TransactionResult,
         fresh: Option<ProducerId>,
     ) -> Result<ProducerIdentity, TransactionError> {
@@ -85,7 +85,7 @@ impl Transactions {
     fn end_version_1(
         &mut self,
         step: &mut TransactionStep<'_>,
-        sender: &TransactionSender<'_>,
+        sender: &TransactionalProducerIdentity<'_>,
         result: TransactionResult,
     ) -> Result<ProducerIdentity, ErrorCode> {
         let (id, transaction) = self.known(sender.transactional_id)?;
@@ -103,13 +103,18 @@ impl Transactions {
     }
 
     /// Returns the transactions whose end was decided since the last call. They need markers.
-    pub fn take_decided(&mut self) -> Vec<Ending> {
+    pub fn take_decided(&mut self) -> Vec<DecidedTransaction> {
         let decided = std::mem::take(&mut self.decided);
         decided.into_iter().filter_map(|id| self.ending(&id)).collect()
     }
 
     /// Notes that partitions of a decided transaction have their marker. When all have one, the transaction is over.
-    pub fn marked(&mut self, step: &mut TransactionStep<'_>, ending: &Ending, partitions: &TransactionPartitions) {
+    pub fn marked(
+        &mut self,
+        step: &mut TransactionStep<'_>,
+        ending: &DecidedTransaction,
+        partitions: &TransactionPartitions,
+    ) {
         let Some(entry) = self.transactions.get_mut(&ending.transactional_id) else { return };
         let transaction = &mut entry.transaction;
         // A late confirmation for an earlier transaction must not complete this one.
@@ -131,9 +136,9 @@ impl Transactions {
         }
     }
 
-    fn ending(&self, id: &Arc<str>) -> Option<Ending> {
+    fn ending(&self, id: &Arc<str>) -> Option<DecidedTransaction> {
         let transaction = self.get(id).filter(|transaction| transaction.state.is_ending())?;
-        Some(Ending {
+        Some(DecidedTransaction {
             transactional_id: Arc::clone(id),
             producer: transaction.identity(),
             result: transaction.state.result(),

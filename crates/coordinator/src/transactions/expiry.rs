@@ -7,14 +7,14 @@ use std::time::Duration;
 use record::ProducerId;
 
 use super::records::{TransactionRecord, TransactionState};
-use super::{TransactionStep, TransactionTimer, Transactions};
+use super::{TransactionStep, TransactionTimer, TransactionalIdStates};
 
 /// The maximum number of transactional ids that one step looks at, so that it does not block requests for long.
 const LOOKED_AT_MAX: usize = 10_000;
 /// The time between two such steps, in which requests can run.
 const STEP_INTERVAL: Duration = Duration::from_millis(1);
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Aborts the transaction of a producer that hasn't ended it in time. The producer is fenced.
     pub(super) fn timed_out(&mut self, step: &mut TransactionStep<'_>, id: &Arc<str>) {
         let Some(transaction) = self.get(id).filter(|found| found.state == TransactionState::Ongoing) else { return };

@@ -7,11 +7,11 @@ use wire::ErrorCode;
 
 use super::records::{Transaction, TransactionState};
 use super::state_transitions::{EPOCH_MAX, has_own_epochs, next_epoch};
-use super::{ProducerIdentity, TransactionError, TransactionStep, Transactions};
+use super::{ProducerIdentity, TransactionError, TransactionStep, TransactionalIdStates};
 
 /// A request of a transactional producer for its id and epoch.
 #[derive(Clone, Copy, Debug)]
-pub struct ProducerStart<'r> {
+pub struct ProducerInitRequest<'r> {
     /// The transactional id.
     pub transactional_id: &'r str,
     /// The time after which an open transaction is aborted, in milliseconds.
@@ -20,7 +20,7 @@ pub struct ProducerStart<'r> {
     pub present: Option<ProducerIdentity>,
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Gives a transactional producer its id and epoch. Earlier instances of the producer are fenced. `fresh` is an unused producer id.
     ///
     /// # Errors
@@ -28,7 +28,7 @@ impl Transactions {
     pub fn init_producer(
         &mut self,
         step: &mut TransactionStep<'_>,
-        start: &ProducerStart<'_>,
+        start: &ProducerInitRequest<'_>,
         fresh: Option<ProducerId>,
     ) -> Result<ProducerIdentity, TransactionError> {
         let timeout_max = i128::try_from(self.settings.timeout_max.as_millis()).unwrap_or(i128::MAX);
@@ -117,7 +117,7 @@ fn begin(producer_id: ProducerId, timeout_ms: i32) -> Transaction {
 fn restart(
     before: Transaction,
     last_epoch: ProducerEpoch,
-    start: &ProducerStart<'_>,
+    start: &ProducerInitRequest<'_>,
     fresh: Option<ProducerId>,
 ) -> Result<(Transaction, ProducerEpoch), TransactionError> {
     let present = start.present.map(|present| present.epoch);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use record::ProducerId;
 use regex::Regex;
 
-use super::Transactions;
+use super::TransactionalIdStates;
 use super::records::TransactionState;
 use crate::consumer::re2_syntax;
 use crate::runtime::step::Now;
@@ -41,7 +41,7 @@ impl TransactionFilter {
     }
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     /// Returns the transactional ids that match the filter.
     pub fn list(&self, filter: &TransactionFilter, now: Now) -> Vec<ListedTransaction> {
         let TransactionFilter { producers, states, min_duration_ms, pattern } = filter;

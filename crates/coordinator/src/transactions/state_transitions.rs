@@ -7,7 +7,7 @@ use record::{ProducerEpoch, ProducerId, TransactionResult};
 use wire::ErrorCode;
 
 use super::records::{Transaction, TransactionRecord, TransactionState};
-use super::{ProducerIdentity, TransactionError, TransactionStep, TransactionTimer, Transactions};
+use super::{ProducerIdentity, TransactionError, TransactionStep, TransactionTimer, TransactionalIdStates};
 
 /// The largest epoch that a producer may have. The coordinator keeps the next one, to fence the producer.
 pub(super) const EPOCH_MAX: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
@@ -52,7 +52,7 @@ pub(super) fn next_epoch(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }
 
-impl Transactions {
+impl TransactionalIdStates {
     pub(super) fn known(&self, id: &str) -> Result<(&Arc<str>, &Transaction), ErrorCode> {
         let (id, entry) = self.transactions.get_key_value(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
         Ok((id, &entry.transaction))

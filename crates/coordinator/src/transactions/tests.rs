@@ -17,7 +17,7 @@ const TIMEOUT_MS: i32 = 60_000;
 
 /// Transactions with a clock, and all records that they wrote.
 struct Fixture {
-    state: Transactions,
+    state: TransactionalIdStates,
     image: Image,
     run: Duration,
     next_id: i64,
@@ -32,7 +32,7 @@ fn given() -> Fixture {
 fn given_level(feature_level: i16) -> Fixture {
     let level = FeatureLevelRecord { name: "transaction.version".into(), feature_level };
     let image = Image::restore(Uuid::ZERO, LogEnd::START, &[level.into()]).unwrap();
-    let state = Transactions::create(Arc::new(TransactionSettings::default()));
+    let state = TransactionalIdStates::create(Arc::new(TransactionSettings::default()));
     let mut fixture = Fixture { state, image, run: Duration::from_secs(1_000), next_id: 100, log: vec![] };
     fixture.call(|state, step| state.loaded(step));
     fixture
@@ -47,9 +47,9 @@ fn producer(id: i64, epoch: i16) -> ProducerIdentity {
 }
 
 impl Fixture {
-    fn call<T>(&mut self, work: impl FnOnce(&mut Transactions, &mut TransactionStep<'_>) -> T) -> T {
+    fn call<T>(&mut self, work: impl FnOnce(&mut TransactionalIdStates, &mut TransactionStep<'_>) -> T) -> T {
         let wall = Timestamp(1_700_000_000_000 + self.run.as_millis() as i64);
-        let mut step = Step::new(Now { wall, monotonic: self.run }, &self.image, Uuid::ZERO);
+        let mut step = CoordinatorStep::new(Now { wall, monotonic: self.run }, &self.image, Uuid::ZERO);
         let value = work(&mut self.state, &mut step);
         self.log.extend(step.into_effects().0);
         value
@@ -62,7 +62,7 @@ impl Fixture {
 
     /// Restores the state from its records, as another broker does.
     fn restart(&mut self) {
-        self.state = Transactions::create(Arc::new(TransactionSettings::default()));
+        self.state = TransactionalIdStates::create(Arc::new(TransactionSettings::default()));
         for record in &self.log {
             let encoded = record.encode();
             let decoded = TransactionRecord::decode(&encoded.key, encoded.value.as_deref()).unwrap().unwrap();
@@ -73,7 +73,7 @@ impl Fixture {
     }
 
     fn init(&mut self, present: Option<ProducerIdentity>) -> Result<ProducerIdentity, ErrorCode> {
-        let start = ProducerStart { transactional_id: ID, timeout_ms: TIMEOUT_MS, present };
+        let start = ProducerInitRequest { transactional_id: ID, timeout_ms: TIMEOUT_MS, present };
         let mut fresh = None;
         loop {
             match self.call(|state, step| state.init_producer(step, &start, fresh)) {
@@ -88,7 +88,7 @@ impl Fixture {
     }
 
     fn add(&mut self, sender: ProducerIdentity, has_own_epochs: bool, indexes: &[i32]) -> Result<(), ErrorCode> {
-        let sender = TransactionSender { transactional_id: ID, producer: sender, has_own_epochs };
+        let sender = TransactionalProducerIdentity { transactional_id: ID, producer: sender, has_own_epochs };
         self.call(|state, step| state.add_partitions(step, &sender, &partitions("t", indexes)))
     }
 
@@ -98,7 +98,7 @@ impl Fixture {
         has_own_epochs: bool,
         result: TransactionResult,
     ) -> Result<ProducerIdentity, ErrorCode> {
-        let sender = TransactionSender { transactional_id: ID, producer: sender, has_own_epochs };
+        let sender = TransactionalProducerIdentity { transactional_id: ID, producer: sender, has_own_epochs };
         let fresh = Some(ProducerId(900));
         self.call(|state, step| state.end(step, &sender, result, fresh)).map_err(|error| match error {
             TransactionError::Refused(code) => code,
@@ -107,7 +107,7 @@ impl Fixture {
     }
 
     /// Writes all markers that are due, and returns the endings.
-    fn finish(&mut self) -> Vec<Ending> {
+    fn finish(&mut self) -> Vec<DecidedTransaction> {
         let endings = self.state.take_decided();
         for ending in &endings {
             self.call(|state, step| state.marked(step, ending, &ending.partitions));

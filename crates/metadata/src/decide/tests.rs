@@ -84,7 +84,7 @@ impl Cluster {
         let (topic, topic_id): (std::sync::Arc<str>, _) = ("t".into(), uuid(50));
         let reassign = |replicas| {
             let partitions = vec![Reassignment { topic: "t".into(), index, replicas }];
-            Intent::Reassign(Reassign { partitions, may_change_factor: true })
+            Intent::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: true })
         };
         match kind % 12 {
             0 => Intent::FenceBroker(FenceBroker { id: broker, epoch }),
@@ -103,7 +103,7 @@ impl Cluster {
                 let election_type = if bits % 4 == 0 { ElectionType::Unclean } else { ElectionType::Preferred };
                 Intent::ElectLeaders(ElectLeaders {
                     election_type,
-                    partitions: Some(vec![Election { topic, index }]),
+                    partitions: Some(vec![ElectionTarget { topic, index }]),
                     logs: ReplicaLogs::new(),
                 })
             }
@@ -117,7 +117,7 @@ impl Cluster {
             }
             _ if bits % 2 == 0 => Intent::RaiseReplication(RaiseReplication { topic, factor: 3, moves_max: 2 }),
             _ => {
-                let imbalance = if bits % 4 == 1 { Imbalance::NoLeader } else { Imbalance::OtherLeader };
+                let imbalance = if bits % 4 == 1 { ElectionReason::NoLeader } else { ElectionReason::OtherLeader };
                 Intent::BalanceLeaders(BalanceLeaders { imbalance, elections_max: 2 })
             }
         }

@@ -13,12 +13,12 @@ pub struct ScramUsers {
     /// The credentials of each user, by Kafka's number for the mechanism.
     users: BTreeMap<Arc<str>, BTreeMap<i8, Arc<UserScramCredentialRecord>>>,
     /// The number of credentials with each look, by Kafka's number for the mechanism.
-    looks: BTreeMap<(i8, CredentialLook), usize>,
+    looks: BTreeMap<(i8, ScramCredentialShape), usize>,
 }
 
 /// The facts about a credential that everybody gets who names its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct CredentialLook {
+pub struct ScramCredentialShape {
     /// The number of times that the password was hashed.
     pub iterations: i32,
     /// The length of the salt in bytes; `None` for a salt like those that Kafka makes: up to 26 letters and digits.
@@ -48,7 +48,7 @@ impl ScramUsers {
 
     /// Returns the look of one of the credentials for the mechanism with this number; `None` without any. `choice` is a random number,
     /// which chooses each credential equally often. Servers let users who don't exist resemble that one, so that nobody can find out names.
-    pub fn look(&self, mechanism: i8, choice: u64) -> Option<CredentialLook> {
+    pub fn look(&self, mechanism: i8, choice: u64) -> Option<ScramCredentialShape> {
         let looks =
             || self.looks.iter().filter(|((of, _), _)| *of == mechanism).map(|((_, look), count)| (look, *count));
         let total: usize = looks().map(|(_, count)| count).sum();
@@ -70,7 +70,7 @@ impl ScramUsers {
                 let of_user = self.users.entry(Arc::clone(&r.name)).or_default();
                 let replaced = of_user.insert(r.mechanism, Arc::new(r.clone()));
                 self.forget_look(replaced);
-                *self.looks.entry((r.mechanism, CredentialLook::of(r))).or_default() += 1;
+                *self.looks.entry((r.mechanism, ScramCredentialShape::of(r))).or_default() += 1;
             }
             Record::RemoveUserScramCredential(r) => {
                 let Some(of_user) = self.users.get_mut(&r.name) else { return };
@@ -92,7 +92,7 @@ impl ScramUsers {
     /// Takes a credential that was removed or replaced out of the numbers of [`ScramUsers::looks`].
     fn forget_look(&mut self, removed: Option<Arc<UserScramCredentialRecord>>) {
         let Some(removed) = removed else { return };
-        if let Entry::Occupied(mut count) = self.looks.entry((removed.mechanism, CredentialLook::of(&removed))) {
+        if let Entry::Occupied(mut count) = self.looks.entry((removed.mechanism, ScramCredentialShape::of(&removed))) {
             match count.get() {
                 1 => drop(count.remove()),
                 _ => *count.get_mut() -= 1,
@@ -101,11 +101,11 @@ impl ScramUsers {
     }
 }
 
-impl CredentialLook {
-    fn of(credential: &UserScramCredentialRecord) -> CredentialLook {
+impl ScramCredentialShape {
+    fn of(credential: &UserScramCredentialRecord) -> ScramCredentialShape {
         let UserScramCredentialRecord { iterations, salt, .. } = credential;
         let is_like_kafkas = (20..=26).contains(&salt.len()) && salt.iter().all(u8::is_ascii_alphanumeric);
-        CredentialLook { iterations: *iterations, salt_len: (!is_like_kafkas).then_some(salt.len()) }
+        ScramCredentialShape { iterations: *iterations, salt_len: (!is_like_kafkas).then_some(salt.len()) }
     }
 }
 

@@ -103,7 +103,7 @@ fn a_stop_runs_what_is_queued_and_fails_what_comes_later() {
     pool.stop();
     assert_eq!(Arc::strong_count(&held), 1, "no thread holds anything");
     assert_eq!((block_on(first), block_on(queued)), (Ok(()), Ok(())));
-    assert_eq!(block_on(pool.run(|| ())), Err(Unfinished));
+    assert_eq!(block_on(pool.run(|| ())), Err(BlockingWorkFailed));
     let mut response = pool.respond(|| (), |(), _| ());
     let polled = response.as_mut().poll(&mut Context::from_waker(Waker::noop()));
     assert!(matches!(polled, Poll::Ready(LateResponse::Close(_))));

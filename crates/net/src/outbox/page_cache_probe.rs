@@ -54,7 +54,7 @@ fn is_being_filled(file: &File, last: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use host::{Disk, Open};
+    use host::{Disk, OpenMode};
 
     use super::*;
 
@@ -63,7 +63,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         Disk::real().write_atomic(&path, &[1; 8192]).unwrap();
-        let file = Disk::real().open(&path, Open::Read).unwrap();
+        let file = Disk::real().open(&path, OpenMode::Read).unwrap();
         let probe = PageCacheProbe::default();
         // The page cache never has a page behind the end of a file.
         let missing = || probe.missing_bytes(&file, 1 << 20, 4096);

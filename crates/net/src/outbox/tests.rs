@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn file(bytes: &[u8]) -> (Arc<host::File>, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("file");
     Disk::real().write_atomic(&path, bytes).unwrap();
-    (Arc::new(Disk::real().open(&path, Open::Read).unwrap()), dir)
+    (Arc::new(Disk::real().open(&path, OpenMode::Read).unwrap()), dir)
 }
 
 /// Returns all bytes that the outbox would send.
@@ -51,7 +51,7 @@ fn small_large_and_empty_bodies_are_sent_in_any_order() {
                 |out, cuts| {
                     out.push(b'[');
                     for &len in &lens {
-                        cuts.push(Cut { at: out.len(), len });
+                        cuts.push(RecordsHole { at: out.len(), len });
                         out.push(b',');
                     }
                     out.push(b']');
@@ -95,10 +95,10 @@ fn bodies_missing_from_the_page_cache_are_sent_from_the_file_in_their_places() {
             let file = Arc::clone(if is_evicted { &evicted } else { &cached });
             FileSlice { file, position: len as u64, len: len as u32 }
         };
-        let encode = |out: &mut Vec<u8>, cuts: &mut Vec<Cut>| {
+        let encode = |out: &mut Vec<u8>, cuts: &mut Vec<RecordsHole>| {
             for &(_, len) in &bodies {
                 out.push(b'<');
-                cuts.push(Cut { at: out.len(), len });
+                cuts.push(RecordsHole { at: out.len(), len });
                 out.push(b'>');
             }
         };
@@ -150,12 +150,12 @@ fn a_body_that_cannot_be_read_is_a_failure() {
     let (file, _dir) = file(b"short");
     let mut outbox = Outbox::default();
     let slice = FileSlice { file, position: 0, len: 6 };
-    outbox.push(|out, cuts| cuts.push(Cut { at: out.len(), len: 6 }), [slice]);
+    outbox.push(|out, cuts| cuts.push(RecordsHole { at: out.len(), len: 6 }), [slice]);
     assert!(outbox.take_failure().is_some());
 }
 
 #[test]
 #[should_panic(expected = "every cut has its file")]
 fn a_cut_without_a_file_panics() {
-    Outbox::default().push(|_, cuts| cuts.push(Cut { at: 0, len: 1 }), []);
+    Outbox::default().push(|_, cuts| cuts.push(RecordsHole { at: 0, len: 1 }), []);
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::sasl_login::Protection;
+use super::sasl_login::ClientSecurity;
 
 /// Settings of a connection that this process opens to a broker.
 #[derive(Clone)]
@@ -18,5 +18,5 @@ pub struct ConnectOptions {
     /// The size of the largest accepted response, in bytes.
     pub max_response_bytes: usize,
     /// The protection of the connection: its TLS settings, and the login of this process.
-    pub protection: Protection,
+    pub protection: ClientSecurity,
 }

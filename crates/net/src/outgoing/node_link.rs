@@ -24,7 +24,7 @@ use super::backoff::Backoff;
 use super::connect_options::ConnectOptions;
 use super::connection::Connection;
 use super::error::{CallError, ConnectError, LinkError, LinkFailure};
-use super::node_handshake::Greeting;
+use super::node_handshake::NodeGreeting;
 use super::response_frame::ResponseFrame;
 
 /// The lasting relation to one node, which may have several addresses. A link opens a connection when a request needs one, and a
@@ -136,7 +136,7 @@ pub struct LinkOptions {
     /// The settings of each connection.
     pub connect: ConnectOptions,
     /// The first exchange on each connection; `None` if the link uses every broker that responds.
-    pub greeting: Option<Greeting>,
+    pub greeting: Option<NodeGreeting>,
     /// The pauses after failed attempts to connect.
     pub backoff: Backoff,
     /// The largest number of requests that wait for the connection or for their response. Further ones are refused.

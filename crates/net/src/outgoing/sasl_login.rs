@@ -22,7 +22,7 @@ const RENEWAL_PERCENT: u32 = 85;
 
 /// The protection of connections that this process opens. By default there is none.
 #[derive(Clone, Default)]
-pub struct Protection {
+pub struct ClientSecurity {
     /// The TLS settings of the connections; `None` if they are not encrypted.
     pub tls: Option<Tls>,
     /// The login of this process; `None` if it doesn't log in.

@@ -12,8 +12,8 @@ use wire::{Api, ApiKey, Message, RequestHeader, Response, Text, Writer};
 use super::*;
 use crate::Listener;
 use crate::outgoing::{
-    Address, Backoff, CallError, ConnectError, ConnectOptions, Link, LinkError, LinkFailure, LinkOptions, LinkState,
-    Links, Protection, Tls, greeting_of,
+    Address, Backoff, CallError, ClientSecurity, ConnectError, ConnectOptions, Link, LinkError, LinkFailure,
+    LinkOptions, LinkState, Links, Tls, greeting_of,
 };
 
 /// The id of the cluster that the links of these tests belong to.
@@ -128,7 +128,7 @@ impl Node {
 
     fn link(&self, options: LinkOptions) -> Link {
         let tls = self.tls.as_ref().map(|tls| Tls::of_listener(Arc::clone(&tls.listener)));
-        let connect = ConnectOptions { protection: Protection { tls, sasl: None }, ..options.connect };
+        let connect = ConnectOptions { protection: ClientSecurity { tls, sasl: None }, ..options.connect };
         Link::new(&Handle::current(), Some(2), vec![self.address()], LinkOptions { connect, ..options })
     }
 
@@ -146,7 +146,7 @@ fn options(backoff: Backoff) -> LinkOptions {
             connect_timeout: PATIENCE,
             request_timeout: PATIENCE,
             max_response_bytes: 1 << 20,
-            protection: Protection::default(),
+            protection: ClientSecurity::default(),
         },
         greeting: Some(greeting_of(NodeStateRequest {
             cluster_id: CLUSTER.parse().unwrap(),

@@ -104,7 +104,7 @@ fn a_slow_reader_gets_every_byte_of_files_and_echoes() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("log");
     Disk::real().write_atomic(&path, &content).unwrap();
-    let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
+    let file = Some(Arc::new(Disk::real().open(&path, OpenMode::Read).unwrap()));
     let encrypted =
         TlsTestServer::new(Config::default(), ClientAuth::None, TestService { file, ..TestService::default() });
     let mut client = encrypted.connect_as(None);
@@ -239,7 +239,7 @@ fn encrypted_peers_that_read_no_file_are_closed_when_memory_is_short() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("log");
     Disk::real().write_atomic(&path, &noise(16 << 20)).unwrap();
-    let file = Some(Arc::new(Disk::real().open(&path, Open::Read).unwrap()));
+    let file = Some(Arc::new(Disk::real().open(&path, OpenMode::Read).unwrap()));
     let config = Config { budget_bytes: 1, sweep: Duration::from_millis(20), ..Config::default() };
     let encrypted = TlsTestServer::new(config, ClientAuth::None, TestService { file, ..TestService::default() });
     let range = [0_u32.to_be_bytes(), (16_u32 << 20).to_be_bytes()].concat();

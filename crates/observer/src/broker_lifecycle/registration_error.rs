@@ -8,7 +8,7 @@ use crate::error_codes::{
 
 /// The reason why the controllers don't accept a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum RegistrationError {
     /// The controllers belong to another cluster than the data of the node.
     #[error(
         "the controllers belong to another cluster than the data of this node: correct controller.quorum.bootstrap.servers, or \
@@ -38,23 +38,23 @@ pub enum Refusal {
     Error(i16),
 }
 
-impl Refusal {
+impl RegistrationError {
     /// Returns the refusal that an error code stands for if it makes no sense to try again.
-    pub(super) fn of(error_code: i16) -> Option<Refusal> {
+    pub(super) fn of(error_code: i16) -> Option<RegistrationError> {
         match error_code {
-            INCONSISTENT_CLUSTER_ID => Some(Refusal::OtherCluster),
-            UNSUPPORTED_VERSION => Some(Refusal::Feature),
-            INVALID_REGISTRATION => Some(Refusal::Directories),
+            INCONSISTENT_CLUSTER_ID => Some(RegistrationError::OtherCluster),
+            UNSUPPORTED_VERSION => Some(RegistrationError::Feature),
+            INVALID_REGISTRATION => Some(RegistrationError::Directories),
             _ => None,
         }
     }
 
     /// Returns the refusal of `node` whose last attempt in time ended with `last_error`.
-    pub(super) fn in_time(node: BrokerId, last_error: i16) -> Refusal {
+    pub(super) fn in_time(node: BrokerId, last_error: i16) -> RegistrationError {
         match last_error {
-            NONE => Refusal::NoController,
-            DUPLICATE_BROKER_REGISTRATION => Refusal::IdInUse(node),
-            code => Refusal::Error(code),
+            NONE => RegistrationError::NoController,
+            DUPLICATE_BROKER_REGISTRATION => RegistrationError::IdInUse(node),
+            code => RegistrationError::Error(code),
         }
     }
 }

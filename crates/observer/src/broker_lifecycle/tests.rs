@@ -14,8 +14,8 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-fn lifecycle() -> Life {
-    Life::new(NODE, INCARNATION, -1, Timing::default(), ms(0))
+fn lifecycle() -> LifecycleStateMachine {
+    LifecycleStateMachine::new(NODE, INCARNATION, -1, LifecycleTimeouts::default(), ms(0))
 }
 
 /// Returns the metadata after the registration of this node with `epoch`.
@@ -39,22 +39,22 @@ fn registered(epoch: i64) -> Image {
     image.after(&batch).unwrap().unwrap()
 }
 
-fn heartbeat(action: Action) -> Heartbeat {
+fn heartbeat(action: LifecycleAction) -> Heartbeat {
     match action {
-        Action::Heartbeat(heartbeat) => heartbeat,
+        LifecycleAction::Heartbeat(heartbeat) => heartbeat,
         other => panic!("not a heartbeat: {other:?}"),
     }
 }
 
-fn accepted(epoch: i64, is_fenced: bool) -> LifeAnswer {
-    LifeAnswer::Heartbeat { epoch, error_code: NONE, is_fenced, should_shut_down: false }
+fn accepted(epoch: i64, is_fenced: bool) -> LifecycleResponse {
+    LifecycleResponse::Heartbeat { epoch, error_code: NONE, is_fenced, should_shut_down: false }
 }
 
 /// Returns a lifecycle that is registered with epoch 5 and unfenced at 0 ms.
-fn unfenced() -> Life {
+fn unfenced() -> LifecycleStateMachine {
     let mut lifecycle = lifecycle();
     lifecycle.next(ms(0));
-    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(0));
+    lifecycle.received(LifecycleResponse::Registration { error_code: NONE, epoch: 5 }, ms(0));
     lifecycle.applied(&registered(5));
     lifecycle.logs_opened();
     assert!(!heartbeat(lifecycle.next(ms(0))).want_fence);
@@ -65,14 +65,17 @@ fn unfenced() -> Life {
 #[test]
 fn a_broker_is_unfenced_when_it_has_its_registration_and_its_logs() {
     let mut lifecycle = lifecycle();
-    assert_eq!(lifecycle.next(ms(0)), Action::Register(Registration { incarnation: INCARNATION, previous_epoch: -1 }));
-    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 5 }, ms(3));
+    assert_eq!(
+        lifecycle.next(ms(0)),
+        LifecycleAction::Register(Registration { incarnation: INCARNATION, previous_epoch: -1 })
+    );
+    lifecycle.received(LifecycleResponse::Registration { error_code: NONE, epoch: 5 }, ms(3));
     assert_eq!(lifecycle.epoch(), Some(5));
     assert!(heartbeat(lifecycle.next(ms(3))).want_fence);
     lifecycle.received(accepted(5, true), ms(4));
-    assert_eq!(lifecycle.next(ms(4)), Action::Wait(ms(2_004)));
+    assert_eq!(lifecycle.next(ms(4)), LifecycleAction::Wait(ms(2_004)));
     lifecycle.logs_opened();
-    assert_eq!(lifecycle.next(ms(4)), Action::Wait(ms(2_004)), "the metadata are missing");
+    assert_eq!(lifecycle.next(ms(4)), LifecycleAction::Wait(ms(2_004)), "the metadata are missing");
     lifecycle.applied(&registered(4));
     assert!(!lifecycle.registration_applied(), "this is the registration of an earlier process");
     lifecycle.applied(&registered(5));
@@ -89,14 +92,14 @@ fn a_broker_is_unfenced_when_it_has_its_registration_and_its_logs() {
     assert!(lifecycle.fenced_from() <= ms(5));
     lifecycle.received(accepted(5, false), ms(6));
     assert!(lifecycle.fenced_from() > ms(6));
-    assert_eq!(lifecycle.next(ms(6)), Action::Wait(ms(2_006)));
+    assert_eq!(lifecycle.next(ms(6)), LifecycleAction::Wait(ms(2_006)));
 }
 
 #[test]
 fn a_broker_without_heartbeats_counts_itself_as_fenced() {
     let mut lifecycle = unfenced();
     lifecycle.next(ms(2_000));
-    lifecycle.received(LifeAnswer::Nothing, ms(2_100));
+    lifecycle.received(LifecycleResponse::Nothing, ms(2_100));
     assert!(lifecycle.fenced_from() > ms(8_999));
     assert!(lifecycle.fenced_from() <= ms(9_000));
     assert!(!heartbeat(lifecycle.next(ms(9_100))).want_fence, "the next heartbeat ends it");
@@ -111,10 +114,15 @@ fn failures_are_repeated_with_growing_pauses() {
     for _ in 0..6 {
         heartbeat(lifecycle.next(now));
         lifecycle.received(
-            LifeAnswer::Heartbeat { epoch: 5, error_code: NOT_CONTROLLER, is_fenced: true, should_shut_down: false },
+            LifecycleResponse::Heartbeat {
+                epoch: 5,
+                error_code: NOT_CONTROLLER,
+                is_fenced: true,
+                should_shut_down: false,
+            },
             now,
         );
-        let Action::Wait(next) = lifecycle.next(now) else { panic!("the broker doesn't wait") };
+        let LifecycleAction::Wait(next) = lifecycle.next(now) else { panic!("the broker doesn't wait") };
         pauses.push((next - now).as_millis());
         now = next;
     }
@@ -125,15 +133,19 @@ fn failures_are_repeated_with_growing_pauses() {
 fn a_stale_epoch_leads_to_a_new_registration() {
     let mut lifecycle = unfenced();
     lifecycle.next(ms(2_000));
-    let stale =
-        LifeAnswer::Heartbeat { epoch: 5, error_code: STALE_BROKER_EPOCH, is_fenced: true, should_shut_down: false };
+    let stale = LifecycleResponse::Heartbeat {
+        epoch: 5,
+        error_code: STALE_BROKER_EPOCH,
+        is_fenced: true,
+        should_shut_down: false,
+    };
     lifecycle.received(stale, ms(2_000));
     assert_eq!((lifecycle.epoch(), lifecycle.registration_applied()), (None, false));
     assert_eq!(
         lifecycle.next(ms(2_050)),
-        Action::Register(Registration { incarnation: INCARNATION, previous_epoch: 5 })
+        LifecycleAction::Register(Registration { incarnation: INCARNATION, previous_epoch: 5 })
     );
-    lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: 9 }, ms(2_060));
+    lifecycle.received(LifecycleResponse::Registration { error_code: NONE, epoch: 9 }, ms(2_060));
     assert!(heartbeat(lifecycle.next(ms(2_060))).want_fence, "the metadata have only the old registration");
     lifecycle.received(accepted(5, false), ms(2_061));
     assert!(lifecycle.fenced_from() <= ms(2_061), "this is the response to an old heartbeat");
@@ -142,34 +154,40 @@ fn a_stale_epoch_leads_to_a_new_registration() {
 #[test]
 fn a_refused_registration_ends_the_process_with_a_reason() {
     for (error_code, refusal) in [
-        (INCONSISTENT_CLUSTER_ID, Refusal::OtherCluster),
-        (UNSUPPORTED_VERSION, Refusal::Feature),
-        (INVALID_REGISTRATION, Refusal::Directories),
+        (INCONSISTENT_CLUSTER_ID, RegistrationError::OtherCluster),
+        (UNSUPPORTED_VERSION, RegistrationError::Feature),
+        (INVALID_REGISTRATION, RegistrationError::Directories),
     ] {
         let mut lifecycle = lifecycle();
         lifecycle.next(ms(0));
-        lifecycle.received(LifeAnswer::Registration { error_code, epoch: -1 }, ms(0));
-        assert_eq!(lifecycle.next(ms(0)), Action::End(End::Refused(refusal)));
+        lifecycle.received(LifecycleResponse::Registration { error_code, epoch: -1 }, ms(0));
+        assert_eq!(lifecycle.next(ms(0)), LifecycleAction::End(LifecycleOutcome::Refused(refusal)));
     }
 }
 
 #[test]
 fn a_registration_is_tried_for_a_minute() {
     for (answer, refusal) in [
-        (LifeAnswer::Nothing, Refusal::NoController),
-        (LifeAnswer::Registration { error_code: DUPLICATE_BROKER_REGISTRATION, epoch: -1 }, Refusal::IdInUse(NODE)),
-        (LifeAnswer::Registration { error_code: NOT_CONTROLLER, epoch: -1 }, Refusal::Error(NOT_CONTROLLER)),
+        (LifecycleResponse::Nothing, RegistrationError::NoController),
+        (
+            LifecycleResponse::Registration { error_code: DUPLICATE_BROKER_REGISTRATION, epoch: -1 },
+            RegistrationError::IdInUse(NODE),
+        ),
+        (
+            LifecycleResponse::Registration { error_code: NOT_CONTROLLER, epoch: -1 },
+            RegistrationError::Error(NOT_CONTROLLER),
+        ),
     ] {
         let (mut lifecycle, mut now) = (lifecycle(), ms(0));
         let end = loop {
             match lifecycle.next(now) {
-                Action::Register(_) => lifecycle.received(answer, now),
-                Action::Wait(until) => now = until,
-                Action::Heartbeat(_) => panic!("the broker isn't registered"),
-                Action::End(end) => break end,
+                LifecycleAction::Register(_) => lifecycle.received(answer, now),
+                LifecycleAction::Wait(until) => now = until,
+                LifecycleAction::Heartbeat(_) => panic!("the broker isn't registered"),
+                LifecycleAction::End(end) => break end,
             }
         };
-        assert_eq!(end, End::Refused(refusal));
+        assert_eq!(end, LifecycleOutcome::Refused(refusal));
         assert!((ms(60_000)..ms(60_500)).contains(&now), "{now:?}");
     }
 }
@@ -180,13 +198,13 @@ fn a_broker_stops_when_the_controller_permits_it() {
     lifecycle.stop(ms(100));
     assert!(heartbeat(lifecycle.next(ms(100))).want_shut_down);
     lifecycle.received(accepted(5, false), ms(100));
-    assert_eq!(lifecycle.next(ms(100)), Action::Wait(ms(200)));
+    assert_eq!(lifecycle.next(ms(100)), LifecycleAction::Wait(ms(200)));
     assert!(heartbeat(lifecycle.next(ms(200))).want_shut_down);
     lifecycle.received(
-        LifeAnswer::Heartbeat { epoch: 5, error_code: NONE, is_fenced: true, should_shut_down: true },
+        LifecycleResponse::Heartbeat { epoch: 5, error_code: NONE, is_fenced: true, should_shut_down: true },
         ms(201),
     );
-    assert_eq!(lifecycle.next(ms(201)), Action::End(End::Stopped { is_permitted: true }));
+    assert_eq!(lifecycle.next(ms(201)), LifecycleAction::End(LifecycleOutcome::Stopped { is_permitted: true }));
 }
 
 #[test]
@@ -194,16 +212,16 @@ fn a_broker_stops_without_permission_if_no_controller_responds() {
     let mut lifecycle = unfenced();
     lifecycle.stop(ms(1_000));
     lifecycle.next(ms(1_000));
-    lifecycle.received(LifeAnswer::Nothing, ms(1_000));
+    lifecycle.received(LifecycleResponse::Nothing, ms(1_000));
     lifecycle.next(ms(5_499));
-    assert_eq!(lifecycle.next(ms(5_500)), Action::End(End::Stopped { is_permitted: false }));
+    assert_eq!(lifecycle.next(ms(5_500)), LifecycleAction::End(LifecycleOutcome::Stopped { is_permitted: false }));
 }
 
 #[test]
 fn a_controller_that_never_permits_the_stop_can_t_prevent_it() {
     let (mut lifecycle, mut now) = (unfenced(), ms(0));
     lifecycle.stop(now);
-    while lifecycle.next(now) != Action::End(End::Stopped { is_permitted: false }) {
+    while lifecycle.next(now) != LifecycleAction::End(LifecycleOutcome::Stopped { is_permitted: false }) {
         lifecycle.received(accepted(5, false), now);
         now += ms(100);
     }
@@ -218,21 +236,21 @@ fn a_failed_or_cordoned_directory_is_reported_at_once() {
     lifecycle.directory_failed(directory);
     assert_eq!(heartbeat(lifecycle.next(ms(1))).offline_log_dirs, [directory]);
     lifecycle.received(accepted(5, false), ms(1));
-    assert_eq!(lifecycle.next(ms(1)), Action::Wait(ms(2_001)));
+    assert_eq!(lifecycle.next(ms(1)), LifecycleAction::Wait(ms(2_001)));
     lifecycle.directories_cordoned(vec![directory]);
     assert_eq!(heartbeat(lifecycle.next(ms(2))).cordoned_log_dirs, Some(vec![directory]));
     lifecycle.received(accepted(5, false), ms(2));
-    assert_eq!(lifecycle.next(ms(2)), Action::Wait(ms(2_002)));
+    assert_eq!(lifecycle.next(ms(2)), LifecycleAction::Wait(ms(2_002)));
 }
 
-fn answers() -> impl Strategy<Value = Vec<(LifeAnswer, u64)>> {
+fn answers() -> impl Strategy<Value = Vec<(LifecycleResponse, u64)>> {
     let epoch = 4..7_i64;
     let error = prop_oneof![4 => Just(NONE), 1 => Just(NOT_CONTROLLER), 1 => Just(STALE_BROKER_EPOCH), 1 => Just(DUPLICATE_BROKER_REGISTRATION)];
     let answer = prop_oneof![
-        1 => Just(LifeAnswer::Nothing),
-        2 => (error.clone(), epoch.clone()).prop_map(|(error_code, epoch)| LifeAnswer::Registration { error_code, epoch }),
+        1 => Just(LifecycleResponse::Nothing),
+        2 => (error.clone(), epoch.clone()).prop_map(|(error_code, epoch)| LifecycleResponse::Registration { error_code, epoch }),
         4 => (epoch, error, any::<bool>(), any::<bool>()).prop_map(|(epoch, error_code, is_fenced, should_shut_down)| {
-            LifeAnswer::Heartbeat { epoch, error_code, is_fenced, should_shut_down }
+            LifecycleResponse::Heartbeat { epoch, error_code, is_fenced, should_shut_down }
         }),
     ];
     vec((answer, 0..5_000_u64), 1..60)
@@ -245,7 +263,7 @@ proptest! {
         lifecycle.logs_opened();
         lifecycle.applied(&registered(applied));
         for (answer, pause) in answers {
-            if let Action::Heartbeat(heartbeat) = lifecycle.next(now) {
+            if let LifecycleAction::Heartbeat(heartbeat) = lifecycle.next(now) {
                 prop_assert_eq!(Some(heartbeat.epoch), lifecycle.epoch());
                 prop_assert_eq!(heartbeat.want_fence, heartbeat.epoch != applied);
             }
@@ -255,11 +273,11 @@ proptest! {
         // Whatever came before: a controller that accepts everything makes the broker serve.
         for _ in 0..50 {
             match lifecycle.next(now) {
-                Action::Register(_) => lifecycle.received(LifeAnswer::Registration { error_code: NONE, epoch: applied }, now),
-                Action::Heartbeat(sent) => lifecycle.received(accepted(sent.epoch, sent.want_fence), now),
-                Action::Wait(until) => now = until,
-                Action::End(end) => {
-                    prop_assert!(matches!(end, End::Refused(_)), "{end:?}");
+                LifecycleAction::Register(_) => lifecycle.received(LifecycleResponse::Registration { error_code: NONE, epoch: applied }, now),
+                LifecycleAction::Heartbeat(sent) => lifecycle.received(accepted(sent.epoch, sent.want_fence), now),
+                LifecycleAction::Wait(until) => now = until,
+                LifecycleAction::End(end) => {
+                    prop_assert!(matches!(end, LifecycleOutcome::Refused(_)), "{end:?}");
                     return Ok(());
                 }
             }

@@ -3,8 +3,8 @@ use crate::testing::address;
 
 const LATER: Duration = Duration::from_secs(1);
 
-fn leader(id: i32, epoch: i32, port: Option<u16>) -> Leader {
-    Leader { id: BrokerId(id), epoch: LeaderEpoch(epoch), address: port.map(address) }
+fn leader(id: i32, epoch: i32, port: Option<u16>) -> ReportedLeader {
+    ReportedLeader { id: BrokerId(id), epoch: LeaderEpoch(epoch), address: port.map(address) }
 }
 
 #[test]
@@ -60,8 +60,8 @@ fn a_controller_that_names_itself_without_being_active_is_left() {
 fn controllers_of_an_old_epoch_don_t_count() {
     let mut lookup = ControllerDiscovery::new(vec![address(1)]);
     lookup.answered(FENCED_LEADER_EPOCH, &leader(2, 9, Some(2)), LATER).unwrap();
-    let behind = Setback::Behind { known: LeaderEpoch(9), got: LeaderEpoch(8) };
+    let behind = RetriableError::Behind { known: LeaderEpoch(9), got: LeaderEpoch(8) };
     assert_eq!(lookup.answered(NONE, &leader(1, 8, None), LATER), Err(behind.clone()));
     assert_eq!(lookup.answered(UNKNOWN_LEADER_EPOCH, &leader(1, 8, None), LATER), Err(behind));
-    assert_eq!(lookup.answered(104, &leader(-1, -1, None), LATER), Err(Setback::Refused(104)));
+    assert_eq!(lookup.answered(104, &leader(-1, -1, None), LATER), Err(RetriableError::Refused(104)));
 }

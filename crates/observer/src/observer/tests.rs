@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use record::LeaderEpoch;
 
 use super::*;
-use crate::Leader;
+use crate::ReportedLeader;
 use crate::error_codes::INCONSISTENT_CLUSTER_ID;
 use crate::testing::{CLUSTER, FakeQuorum};
 
@@ -87,7 +87,7 @@ fn records_above_the_high_watermark_wait() {
     quorum.append(vec![topic(2)]);
     let mut observer = FakeQuorum::observer();
     assert_eq!(names(&quorum.follow(&mut observer).unwrap().unwrap()), ["t1"]);
-    assert_eq!(observer.next_request().wanted, Wanted::Log { end: end(2, 1), high_watermark: Offset(1) });
+    assert_eq!(observer.next_request().wanted, FetchTarget::Log { end: end(2, 1), high_watermark: Offset(1) });
     quorum.commit();
     assert_eq!(names(&quorum.exchange(&mut observer, Duration::ZERO).unwrap().image.unwrap()), ["t1", "t2"]);
 }
@@ -117,7 +117,7 @@ fn a_controller_without_committed_records_ends_the_node() {
     quorum.epoch = LeaderEpoch(2);
     quorum.append(vec![topic(3)]);
     quorum.append(vec![topic(4)]);
-    let truncated = Fatal::Truncated { to: Offset(1), applied: Offset(2) };
+    let truncated = FatalFetchError::Truncated { to: Offset(1), applied: Offset(2) };
     assert_eq!(quorum.follow(&mut observer), Err(truncated));
 }
 
@@ -137,16 +137,16 @@ fn an_unknown_record_ends_the_node() {
 #[test]
 fn another_cluster_s_controller_is_left() {
     let mut observer = FakeQuorum::observer();
-    let answer = Answer::Fetch(FetchAnswer {
+    let answer = FetchResult::Fetch(FetchAnswer {
         error_code: INCONSISTENT_CLUSTER_ID,
-        leader: Leader { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
+        leader: ReportedLeader { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
         high_watermark: UNKNOWN,
         diverging_epoch: None,
         snapshot_id: None,
         records: &[],
     });
     let progress = observer.receive(&answer, Duration::ZERO).unwrap();
-    assert_eq!(progress.setback, Some(Setback::Refused(INCONSISTENT_CLUSTER_ID)));
+    assert_eq!(progress.setback, Some(RetriableError::Refused(INCONSISTENT_CLUSTER_ID)));
     assert_eq!(observer.controller(), None);
 }
 
@@ -257,7 +257,7 @@ proptest! {
                     quorum.max_bytes = max_bytes;
                     quorum.exchange(&mut observer, now).unwrap()
                 }
-                Event::Lose => observer.receive(&Answer::Nothing, now).unwrap(),
+                Event::Lose => observer.receive(&FetchResult::Nothing, now).unwrap(),
                 _ => continue,
             };
             if let Some(image) = progress.image {

@@ -20,7 +20,7 @@ fn abort() -> Record {
 }
 
 /// Pushes batches one by one. Returns the records that took effect after each one.
-fn stage(batches: &[&[Record]]) -> Result<Vec<Vec<Record>>, Fatal> {
+fn stage(batches: &[&[Record]]) -> Result<Vec<Vec<Record>>, FatalFetchError> {
     let (mut staged, mut next, mut taken) = (TransactionBuffer::default(), Offset(0), Offset(0));
     let mut effects = Vec::new();
     for records in batches {
@@ -55,6 +55,9 @@ fn an_aborted_transaction_has_no_effect_but_keeps_its_offsets() {
 #[test]
 fn transactions_out_of_order_are_errors() {
     for records in [vec![end()], vec![abort()], vec![begin(), begin()], vec![begin(), end(), end()]] {
-        assert!(matches!(stage(&[&records]), Err(Fatal::Transaction { batch: Offset(0), .. })), "{records:?}");
+        assert!(
+            matches!(stage(&[&records]), Err(FatalFetchError::Transaction { batch: Offset(0), .. })),
+            "{records:?}"
+        );
     }
 }

@@ -32,16 +32,16 @@ fn only_batches_below_the_high_watermark_come_out() {
 #[test]
 fn batches_must_continue_the_log() {
     let mut tail = tail();
-    let misplaced = |got| Err(Setback::Misplaced { expected: Offset(6), got: Offset(got) });
+    let misplaced = |got| Err(RetriableError::Misplaced { expected: Offset(6), got: Offset(got) });
     assert_eq!(tail.append(&batch(7, 4, 1), LeaderEpoch(4)), misplaced(7));
     assert_eq!(tail.append(&batch(5, 4, 2), LeaderEpoch(4)), misplaced(5));
     assert_eq!(tail.append(&batch(6, 3, 1), LeaderEpoch(4)), misplaced(6), "the epoch went back");
     assert_eq!(tail.append(&batch(6, 5, 1), LeaderEpoch(4)), misplaced(6), "the epoch is above the controller's");
     let mut damaged = batch(6, 4, 1);
     *damaged.last_mut().unwrap() ^= 1;
-    let checksum = Setback::Damaged(DecodeError::Checksum(Offset(6)));
+    let checksum = RetriableError::Damaged(DecodeError::Checksum(Offset(6)));
     assert_eq!(tail.append(&damaged, LeaderEpoch(4)), Err(checksum));
-    assert_eq!(tail.append(&batch(6, 4, 1)[..50], LeaderEpoch(4)), Err(Setback::NoProgress(Offset(6))));
+    assert_eq!(tail.append(&batch(6, 4, 1)[..50], LeaderEpoch(4)), Err(RetriableError::NoProgress(Offset(6))));
     assert_eq!(tail.append(&[], LeaderEpoch(4)), Ok(()));
     assert_eq!(tail.end(), end(6, 4));
 }

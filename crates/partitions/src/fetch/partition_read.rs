@@ -11,9 +11,9 @@ use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, Partitio
 use wire::{ErrorCode, Records};
 
 use super::limits::FetchLimits;
-use super::requester::{FetchClient, FollowerBroker};
+use super::requester::{FetchRequester, FollowerBroker};
 use crate::error_codes::{append_failure, read_failure};
-use crate::partition::{Partition, ReadEnd};
+use crate::partition::{Partition, ReadUpperBound};
 use crate::view::View;
 
 /// The first version of Fetch that names topics by id (KIP-516).
@@ -55,7 +55,7 @@ pub struct PartitionRequest {
     /// (KIP-595).
     last_fetched_epoch: LeaderEpoch,
     /// The end up to which the client reads: that of the log for followers, the high watermark for consumers.
-    pub end: ReadEnd,
+    pub end: ReadUpperBound,
     /// `true` when only the leader may serve the request.
     needs_leader: bool,
     /// The first offset of the follower's log; -1 for a consumer.
@@ -66,9 +66,9 @@ pub struct PartitionRequest {
 
 /// The options of one attempt to read a partition for a fetch.
 #[derive(Debug, Clone, Copy)]
-pub struct AttemptOptions<'s> {
+pub struct ReadAttemptOptions<'s> {
     /// The client that sent the fetch.
-    pub sender: &'s FetchClient,
+    pub sender: &'s FetchRequester,
     /// `true` until a read attempt of this request has succeeded. Only the first one tells the leader how far a follower has got: the
     /// follower may have removed records since.
     pub is_first: bool,
@@ -147,7 +147,7 @@ impl FetchedTopic {
     ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED, whether the topic exists or not.
-    pub fn check_sender(&self, sender: &FetchClient) -> Result<(), ErrorCode> {
+    pub fn check_sender(&self, sender: &FetchRequester) -> Result<(), ErrorCode> {
         self.name.as_deref().map_or(Ok(()), |name| sender.check_topic(name))
     }
 
@@ -204,7 +204,7 @@ impl PartitionRequest {
             // Apache Kafka takes every negative epoch for none.
             current_leader_epoch: LeaderEpoch(partition.current_leader_epoch).max(LeaderEpoch::NONE),
             last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
-            end: if is_follower { ReadEnd::LogEnd } else { ReadEnd::HighWatermark },
+            end: if is_follower { ReadUpperBound::LogEnd } else { ReadUpperBound::HighWatermark },
             needs_leader: is_follower || version < READS_FROM_FOLLOWERS_FROM,
             log_start_offset: Offset(partition.log_start_offset),
             // `i64::MAX` is the field's default: the follower doesn't wait for a higher high watermark (KIP-1166).
@@ -268,7 +268,7 @@ impl PartitionRequest {
         follower: &FollowerBroker,
         epoch: LeaderEpoch,
         end: LogPosition,
-        options: &AttemptOptions<'_>,
+        options: &ReadAttemptOptions<'_>,
     ) -> Result<(), FollowerProgressError> {
         let offset = self.fetch_offset;
         // Without the client's epoch, nothing says that the log is still the one in which the position was found.
@@ -328,7 +328,11 @@ impl From<ReadError> for FollowerProgressError {
 impl PartitionRead {
     /// Reads records from `partition`, from the requested offset up to the end that the client may see. If a follower sent the request,
     /// notes how far it has got.
-    pub fn new(partition: &Arc<Partition>, request: &PartitionRequest, options: AttemptOptions<'_>) -> PartitionRead {
+    pub fn new(
+        partition: &Arc<Partition>,
+        request: &PartitionRequest,
+        options: ReadAttemptOptions<'_>,
+    ) -> PartitionRead {
         // Loaded before the check, so that no change of the leadership in between goes unnoticed.
         let epoch = partition.leader_epoch();
         if let Err(error_code) = request.check_served(partition) {
@@ -339,15 +343,15 @@ impl PartitionRead {
             Err(error_code) => return PartitionRead::failed(error_code),
         };
         let preferred_read_replica = match options.sender {
-            FetchClient::Consumer { nearer, .. } if !nearer.is_empty() => {
+            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => {
                 partition.closest_of(nearer, request.fetch_offset)
             }
             _ => None,
         };
-        let reads_committed = matches!(options.sender, FetchClient::Consumer { read_committed: true, .. });
+        let reads_committed = matches!(options.sender, FetchRequester::Consumer { read_committed: true, .. });
         // Loaded once, so that the records and the follower's progress refer to the same end.
-        let end = partition.read_end(if reads_committed { ReadEnd::LastStable } else { request.end });
-        let AttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
+        let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
+        let ReadAttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
         let (reader, from) = (partition.reader(), request.fetch_offset);
         let limits = ReadOptions { upper: end, max_bytes, at_least_one_batch, hint: position, mode };
         let read = match (&divergence, preferred_read_replica) {
@@ -361,7 +365,7 @@ impl PartitionRead {
             Err(error) => return PartitionRead::unread(&error),
         };
         // The offset of a diverging log counts other records than ours, so it acknowledges nothing.
-        if let FetchClient::Follower(follower) = options.sender
+        if let FetchRequester::Follower(follower) = options.sender
             && options.is_first
             && divergence.is_none()
         {
@@ -372,9 +376,10 @@ impl PartitionRead {
             }
         }
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
-        let is_throttled = matches!(options.sender, FetchClient::Follower(follower) if follower.must_pause(partition));
+        let is_throttled =
+            matches!(options.sender, FetchRequester::Follower(follower) if follower.must_pause(partition));
         let high_watermark = match request.end {
-            ReadEnd::HighWatermark if !reads_committed => end.offset,
+            ReadUpperBound::HighWatermark if !reads_committed => end.offset,
             // Loaded after the progress was noted, because it may have raised the high watermark.
             _ => partition.high_watermark().offset,
         };

@@ -15,7 +15,7 @@ use crate::replication_throttle::ReplicationThrottles;
 
 /// The client that sends a fetch.
 #[derive(Clone, Debug)]
-pub enum FetchClient {
+pub enum FetchRequester {
     /// A consumer, which reads up to the high watermark.
     Consumer {
         /// The brokers that are in the consumer's rack, if this node is in another one and consumers should read from the closest
@@ -40,12 +40,12 @@ pub struct FollowerBroker {
     /// The epoch of the broker's registration; -1 if the fetch doesn't say (KIP-903).
     pub epoch: i64,
     /// The leader from which the broker copies.
-    pub leader: LeaderSide,
+    pub leader: LeaderFetchContext,
 }
 
 /// The parts of this node, the leader, that the fetches of followers need.
 #[derive(Clone, Debug)]
-pub struct LeaderSide {
+pub struct LeaderFetchContext {
     /// The id of this node.
     pub id: BrokerId,
     /// The clock that tells how long followers lag.
@@ -54,40 +54,40 @@ pub struct LeaderSide {
     pub throttles: Arc<ReplicationThrottles>,
 }
 
-impl FetchClient {
+impl FetchRequester {
     /// Returns the sender of a fetch request, who has this `authorization`. `leader` returns the parts of this node that followers need, and
     /// `nearer` the brokers to which a consumer in the given rack is closer than to this node.
     pub fn of(
         version: i16,
         request: &FetchRequest<'_>,
         authorization: ClientAuthorization,
-        leader: impl FnOnce() -> LeaderSide,
+        leader: impl FnOnce() -> LeaderFetchContext,
         nearer: impl FnOnce(&str) -> Box<[BrokerId]>,
-    ) -> FetchClient {
+    ) -> FetchRequester {
         if is_from_follower(version, request) {
             // A follower reads uncommitted records and raises the high watermark, so it needs the cluster's permission, as in Kafka.
             if authorization.check(Operation::ClusterAction, Resource::CLUSTER).is_err() {
-                return FetchClient::UnauthorizedFollower;
+                return FetchRequester::UnauthorizedFollower;
             }
             let state = &request.replica_state;
             // From version 15 on, `replica_state` has the id together with the broker epoch (KIP-903).
             let (id, epoch) =
                 if version < 15 { (request.replica_id, -1) } else { (state.replica_id, state.replica_epoch) };
-            return FetchClient::Follower(FollowerBroker { id: BrokerId(id), epoch, leader: leader() });
+            return FetchRequester::Follower(FollowerBroker { id: BrokerId(id), epoch, leader: leader() });
         }
         let rack = request.rack_id.to_str();
         let nearer = if rack.is_empty() { Box::default() } else { nearer(&rack) };
-        FetchClient::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, authorization }
+        FetchRequester::Consumer { nearer, read_committed: request.isolation_level == READ_COMMITTED, authorization }
     }
 }
 
-impl FetchClient {
+impl FetchRequester {
     /// Returns whether the sender may open a fetch session (KIP-227), in which it names a partition only when something has changed.
     ///
     /// A follower without a broker epoch may not, because its fetches don't count. So it names all partitions again as soon as it knows
     /// its epoch, also those without new records.
     pub fn may_open_session(&self) -> bool {
-        !matches!(self, FetchClient::Follower(FollowerBroker { epoch: -1, .. }))
+        !matches!(self, FetchRequester::Follower(FollowerBroker { epoch: -1, .. }))
     }
 
     /// Checks that the sender may read the topic `name`.
@@ -97,16 +97,18 @@ impl FetchClient {
     #[inline]
     pub fn check_topic(&self, name: &str) -> Result<(), ErrorCode> {
         match self {
-            FetchClient::Consumer { authorization, .. } => authorization.check(Operation::Read, Resource::topic(name)),
-            FetchClient::Follower(_) => Ok(()),
-            FetchClient::UnauthorizedFollower => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+            FetchRequester::Consumer { authorization, .. } => {
+                authorization.check(Operation::Read, Resource::topic(name))
+            }
+            FetchRequester::Follower(_) => Ok(()),
+            FetchRequester::UnauthorizedFollower => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
         }
     }
 
     /// Counts the bytes of records that a response to this sender has for `partition`.
     pub fn count_sent(&self, partition: &Partition, bytes: u64) {
         partition.traffic().fetched(bytes);
-        if let FetchClient::Follower(follower) = self
+        if let FetchRequester::Follower(follower) = self
             && follower.is_throttled(partition)
         {
             follower.leader.throttles.leader.spend(bytes, follower.leader.clock.monotonic());
@@ -118,7 +120,7 @@ impl FollowerBroker {
     /// Returns whether `partition` must not send records to this follower now. Replicas in sync are never throttled: they would fall
     /// out of sync.
     pub fn must_pause(&self, partition: &Partition) -> bool {
-        let LeaderSide { clock, throttles, .. } = &self.leader;
+        let LeaderFetchContext { clock, throttles, .. } = &self.leader;
         self.is_throttled(partition)
             && throttles.leader.pause(clock.monotonic()).is_some()
             && !partition.is_in_sync(self.id)

@@ -20,9 +20,9 @@ use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
 
 use super::limits::FetchLimits;
-use super::partition_read::{AttemptOptions, FetchedTopic, PartitionRead, PartitionRequest, ReadTotals, TopicKey};
-use super::requester::{FetchClient, is_from_follower};
-use crate::partition::{FetchSessionChanges, Partition, ReadEnd, WaiterId};
+use super::partition_read::{FetchedTopic, PartitionRead, PartitionRequest, ReadAttemptOptions, ReadTotals, TopicKey};
+use super::requester::{FetchRequester, is_from_follower};
+use crate::partition::{FetchSessionChanges, Partition, ReadUpperBound, WaiterId};
 use crate::view::View;
 
 /// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need not name
@@ -101,7 +101,7 @@ pub struct SessionRead {
 }
 
 /// One partition's part of the response to a fetch of a session, which contains only changed partitions.
-pub struct PartitionChange {
+pub struct SessionPartitionChange {
     /// The topic of the changed partition.
     pub topic: FetchedTopic,
     /// The index of the changed partition in its topic.
@@ -151,7 +151,7 @@ impl SessionPartitions {
             added.is_first = !read.has_succeeded();
             added.next_position = read.next_position(request.fetch_offset);
             // A follower may have left the in-sync set while its fetch waited. The next read attempt finds that out.
-            let is_follower = request.end == ReadEnd::LogEnd;
+            let is_follower = request.end == ReadUpperBound::LogEnd;
             if added.is_unchanged(read) && added.register(number, &new.changes) && !is_follower {
                 added.is_queued = false;
             }
@@ -269,7 +269,7 @@ impl SessionPartitions {
 
     /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition leaves the
     /// queue if it will report its next change.
-    pub fn read(&mut self, view: &View, sender: &FetchClient, limits: &FetchLimits, mode: ReadMode) -> SessionRead {
+    pub fn read(&mut self, view: &View, sender: &FetchRequester, limits: &FetchLimits, mode: ReadMode) -> SessionRead {
         self.enqueue_changed();
         let parts = Vec::with_capacity(self.queue.len());
         let mut result = SessionRead { parts, totals: ReadTotals::default(), needs_disk: false };
@@ -303,7 +303,7 @@ impl SessionPartitions {
 
     /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be sent in the
     /// response to `sender`. Records that the client knows their offsets from now on.
-    pub fn take_changes(&mut self, result: SessionRead, sender: &FetchClient) -> Vec<PartitionChange> {
+    pub fn take_changes(&mut self, result: SessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
         let mut changes = Vec::new();
         let mut with_records = Vec::new();
         self.queue.clear();
@@ -325,7 +325,7 @@ impl SessionPartitions {
                 None => self.queue.push_back(number),
             }
             if is_changed {
-                changes.push(PartitionChange { topic: queued.topic.clone(), index: queued.request.index, read });
+                changes.push(SessionPartitionChange { topic: queued.topic.clone(), index: queued.request.index, read });
             }
         }
         // Last in the queue, so that partitions with many records don't use up the limit of every response.
@@ -392,7 +392,7 @@ impl SessionPartition {
     fn read(
         &mut self,
         view: &View,
-        sender: &FetchClient,
+        sender: &FetchRequester,
         max_bytes: u32,
         at_least_one_batch: bool,
         mode: ReadMode,
@@ -400,7 +400,7 @@ impl SessionPartition {
         match self.topic.check_sender(sender).and_then(|()| self.partition(view)) {
             Ok(partition) => {
                 let (is_first, position) = (self.is_first, self.next_position);
-                let options = AttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+                let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
                 let read = PartitionRead::new(&partition, &self.request, options);
                 self.next_position = read.next_position(self.request.fetch_offset);
                 self.is_first &= !read.has_succeeded();
@@ -412,8 +412,8 @@ impl SessionPartition {
 
     /// Returns whether `sender` is a follower whose next request the partition must hear of, even if it has all
     /// records.
-    fn is_awaited(&self, sender: &FetchClient) -> bool {
-        let FetchClient::Follower(follower) = sender else { return false };
+    fn is_awaited(&self, sender: &FetchRequester) -> bool {
+        let FetchRequester::Follower(follower) = sender else { return false };
         self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.awaits_fetch(follower.id))
     }
 
@@ -453,7 +453,7 @@ impl SessionPartition {
         has_all_records && now == self.known && self.request.check_served(&partition).is_ok()
     }
 
-    fn count_sent(&self, sender: &FetchClient, bytes: u64) {
+    fn count_sent(&self, sender: &FetchRequester, bytes: u64) {
         if let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) {
             sender.count_sent(&partition, bytes);
         }

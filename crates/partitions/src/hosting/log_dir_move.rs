@@ -24,9 +24,9 @@ pub struct LogDirMove {
 }
 
 /// A copy of a partition's log, ready to replace the log.
-pub struct FinishedCopy {
+pub struct FinishedFutureLog {
     /// The move that the copy completes: the partition, and the directory that it moves to.
-    pub partition_move: Arc<LogDirMove>,
+    pub log_dir_move: Arc<LogDirMove>,
     /// The copy of the partition's log in the new directory.
     pub copy: FutureLog,
     /// The number of truncations of the partition's log before the copy began. After another one the copy is useless.

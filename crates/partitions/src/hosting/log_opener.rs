@@ -8,7 +8,7 @@ use std::time::Duration;
 use host::Clock;
 use metrics::Metrics;
 use record::Uuid;
-use storage::{LastStop, Log, LogConfig, NewLog, OpenError, OpenProgress};
+use storage::{LastShutdown, Log, LogConfig, NewLog, OpenError, OpenProgress};
 
 use crate::log_dirs::{ListedLogs, LogDirs, LogLocation, in_parallel};
 
@@ -51,7 +51,7 @@ pub struct LogOpener {
     pub dirs: Arc<LogDirs>,
     /// For each log directory, the way in which the last process stopped: cleanly, by a crash, or by a power failure. The
     /// recovery of its logs depends on it.
-    pub stops: Vec<LastStop>,
+    pub stops: Vec<LastShutdown>,
     /// The number of threads that open logs in parallel in each log directory.
     pub threads: usize,
     /// The clock that limits the log messages about the opening of logs to one per second.

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use metadata::Image;
 use metadata::decide::ReplicaLogs;
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
-use storage::{LastStop, LogDir, ReplicasNote, SyncedTopics};
+use storage::{LastShutdown, LogDir, ReplicaDurabilityNote, SyncedTopics};
 
 use crate::view::View;
 
@@ -55,7 +55,7 @@ pub struct ReplicaIntegrity {
     dirs: Vec<PreviousDirState>,
     doubts: DoubtfulReplicas,
     /// The note that all directories have; `None` while they have none, or different ones.
-    noted: Option<ReplicasNote>,
+    noted: Option<ReplicaDurabilityNote>,
     /// The offset up to which each log must reach when it is opened, for the replicas that partitions rely on.
     expected: HashMap<PartitionKey, (String, Offset)>,
 }
@@ -63,14 +63,14 @@ pub struct ReplicaIntegrity {
 /// A log directory as the last process left it.
 struct PreviousDirState {
     dir: Arc<LogDir>,
-    stop: LastStop,
-    note: Option<ReplicasNote>,
+    stop: LastShutdown,
+    note: Option<ReplicaDurabilityNote>,
 }
 
 impl ReplicaIntegrity {
     /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process stopped.
-    pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastStop)>) -> ReplicaIntegrity {
-        let read = |(dir, stop): (Arc<LogDir>, LastStop)| PreviousDirState { note: dir.replicas_note(), dir, stop };
+    pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastShutdown)>) -> ReplicaIntegrity {
+        let read = |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousDirState { note: dir.replicas_note(), dir, stop };
         let dirs: Vec<PreviousDirState> = dirs.into_iter().map(read).collect();
         let noted = dirs.first().and_then(|first| first.note.clone());
         // Notes that differ, after a crash between two of them or with a new directory, prove no epoch.
@@ -129,7 +129,7 @@ impl ReplicaIntegrity {
     pub fn before_settings(&mut self, synced: &SyncedTopics) {
         if let Some(noted) = &self.noted {
             // The intersection: a topic that becomes synced counts only once its log has been flushed.
-            self.store(ReplicasNote { synced: noted.synced.intersection(synced), ..noted.clone() });
+            self.store(ReplicaDurabilityNote { synced: noted.synced.intersection(synced), ..noted.clone() });
         }
     }
 
@@ -160,11 +160,11 @@ impl ReplicaIntegrity {
         let has_others = image.brokers().nth(1).is_some();
         if let Some(own) = image.broker(self.broker).filter(|_| has_others) {
             let doubtful = self.doubts.lock().clone();
-            self.store(ReplicasNote { broker_epoch: own.epoch, synced, doubtful });
+            self.store(ReplicaDurabilityNote { broker_epoch: own.epoch, synced, doubtful });
         }
     }
 
-    fn store(&mut self, note: ReplicasNote) {
+    fn store(&mut self, note: ReplicaDurabilityNote) {
         if self.noted.as_ref() != Some(&note) {
             self.dirs.iter().for_each(|last| last.dir.store_replicas_note(&note));
             self.noted = Some(note);
@@ -179,10 +179,10 @@ impl PreviousDirState {
             // A doubt of an earlier process stays, however cleanly the last one stopped.
             (_, Some(note)) if note.broker_epoch < 0 || note.doubtful.contains(&key) => false,
             // The page cache outlives a killed process.
-            (LastStop::Clean, _) | (LastStop::ProcessCrash, Some(_)) => true,
+            (LastShutdown::Clean, _) | (LastShutdown::ProcessCrash, Some(_)) => true,
             // Only these topics had all acknowledged records on disk.
-            (LastStop::PowerFailure, Some(note)) => note.synced.contains(topic),
-            (LastStop::Unknown, _) | (_, None) => false,
+            (LastShutdown::PowerFailure, Some(note)) => note.synced.contains(topic),
+            (LastShutdown::Unknown, _) | (_, None) => false,
         }
     }
 }

@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{Leftover, LeftoverKind, LogDir};
+use storage::{LeftoverDir, LeftoverKind, LogDir};
 
 use crate::log_dirs::LogDirs;
 
@@ -96,7 +96,7 @@ impl KnownTopics<'_> {
 
     /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the topic's name,
     /// because the name of the directory may be truncated.
-    fn owner_of_leftover(&self, leftover: &Leftover, topic: Uuid) -> (LogOwner, String) {
+    fn owner_of_leftover(&self, leftover: &LeftoverDir, topic: Uuid) -> (LogOwner, String) {
         let name = leftover.log_name();
         match (self.image.topic_by_id(topic), name.rsplit_once('-')) {
             (Some(known), Some((_, index))) => {
@@ -123,7 +123,7 @@ impl KnownTopics<'_> {
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
-    mut leftovers: Vec<(usize, Leftover)>,
+    mut leftovers: Vec<(usize, LeftoverDir)>,
 ) -> (Vec<PathBuf>, usize) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
     leftovers.sort_unstable_by_key(|(_, leftover)| leftover.kind);
@@ -153,11 +153,16 @@ pub fn handle_leftovers(
 enum LeftoverResult {
     /// The caller must remove this path from the disk.
     Remove(PathBuf),
-    Stray(Leftover),
+    Stray(LeftoverDir),
     Done,
 }
 
-fn handle_one(dirs: &LogDirs, dir: &LogDir, known: &KnownTopics<'_>, leftover: Leftover) -> io::Result<LeftoverResult> {
+fn handle_one(
+    dirs: &LogDirs,
+    dir: &LogDir,
+    known: &KnownTopics<'_>,
+    leftover: LeftoverDir,
+) -> io::Result<LeftoverResult> {
     match action_for(dirs, dir, known, &leftover)? {
         LeftoverAction::Remove => {
             // Renamed first, because the trash removes a directory only if its name ends in -delete.
@@ -187,7 +192,7 @@ fn action_for(
     dirs: &LogDirs,
     dir: &LogDir,
     known: &KnownTopics<'_>,
-    leftover: &Leftover,
+    leftover: &LeftoverDir,
 ) -> io::Result<LeftoverAction> {
     let Some(topic) = dir.leftover_topic_id(leftover)? else { return Ok(LeftoverAction::Keep) };
     let (owner, log) = known.owner_of_leftover(leftover, topic);
@@ -207,7 +212,7 @@ fn action_for(
 }
 
 /// Logs a warning about stray logs, one line for each topic in each log directory.
-fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, Leftover)]) {
+fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, LeftoverDir)]) {
     let mut topics: BTreeMap<(usize, &str), (usize, u64)> = BTreeMap::new();
     for (index, stray) in strays {
         let (logs, bytes) = topics.entry((*index, stray.topic())).or_default();

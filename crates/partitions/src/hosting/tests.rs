@@ -1,12 +1,12 @@
 use std::path::{Path, PathBuf};
 
-use host::sim::{Failure, Fault, OpKind};
+use host::sim::{Fault, InjectedFailure, OpKind};
 use host::{Clock, Disk, SimClock, SimDisk};
 use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metadata::{LogEnd, Record};
 use metrics::Metrics;
 use record::{BatchBuilder, Compression, LeaderEpoch, Offset, Timestamp, Uuid};
-use storage::{LastStop, LogDir};
+use storage::{LastShutdown, LogDir};
 use wire::ErrorCode;
 
 use super::*;
@@ -22,13 +22,13 @@ fn hosting(sim: &SimDisk) -> HostedLogs {
     let pool = Arc::new(Pool::inline());
     let opener = LogOpener {
         dirs: Arc::new(LogDirs::new(vec![Arc::new(LogDir::new(disk.clone(), PathBuf::from("/data")))], Some(0), false)),
-        stops: vec![LastStop::PowerFailure],
+        stops: vec![LastShutdown::PowerFailure],
         threads: 2,
         clock: Clock::sim(SimClock::at(0)),
         metrics: Metrics::new(Clock::sim(SimClock::at(0))),
     };
     let trash = Trash::new(disk, Arc::clone(&pool));
-    let replication = ReplicationParts {
+    let replication = ReplicationContext {
         followers: replica_fetchers(trash.clone()),
         alterations: IsrChangeQueue::default(),
         throttles: Arc::default(),
@@ -164,7 +164,7 @@ fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
     compare(&mut hosting, &image(3, &[]));
     // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a single log.
     hosting.listed = ListedLogs::default();
-    sim.inject(Fault::next(OpKind::Open, Failure::Io).after(7));
+    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io).after(7));
     let view = publish(&mut hosting, &View::default(), image(3, &[]));
     assert_eq!(open_partitions(&view), 2);
     let before = Arc::clone(partition(&view, 0));
@@ -235,7 +235,7 @@ fn append(partition: &Arc<Partition>) {
     builder.append(Timestamp(1), None, Some(b"value"), &[]);
     let bytes = builder.build();
     let batch = record::validate(&bytes, &partition.rules(Timestamp(1))).unwrap();
-    partition.append(&[batch], Timestamp(1), &mut storage::Outcomes::new()).unwrap();
+    partition.append(&[batch], Timestamp(1), &mut storage::AppendOutcomes::new()).unwrap();
 }
 
 #[test]

@@ -1,9 +1,9 @@
 use std::path::Path;
 
-use host::sim::{Failure, Fault, OpKind};
+use host::sim::{Fault, InjectedFailure, OpKind};
 use host::{Disk, SimDisk};
-use record::{BatchBuilder, Compression, LeaderEpoch, Offset, Rules, Timestamp};
-use storage::{AppendError, LastStop, Log, LogConfig, Outcomes};
+use record::{BatchBuilder, Compression, LeaderEpoch, Offset, ProduceRules, Timestamp};
+use storage::{AppendError, AppendOutcomes, LastShutdown, Log, LogConfig};
 
 use super::*;
 
@@ -23,11 +23,11 @@ fn three(sim: &SimDisk) -> LogDirs {
 
 fn append(log: &mut Log) -> Result<(), AppendError> {
     let now = Timestamp(1_000_000);
-    let rules = Rules::lenient(now);
+    let rules = ProduceRules::lenient(now);
     let mut builder = BatchBuilder::new(Compression::None);
     builder.append(now, None, Some(b"value"), &[]);
     let bytes = builder.build();
-    log.append(&[record::validate(&bytes, &rules).unwrap()], LeaderEpoch(0), now, &mut Outcomes::new())
+    log.append(&[record::validate(&bytes, &rules).unwrap()], LeaderEpoch(0), now, &mut AppendOutcomes::new())
 }
 
 /// Makes a log directory full by an append for which its disk has no room. The directory must be the only one on the disk.
@@ -50,7 +50,7 @@ fn cut_move(from: &Arc<LogDir>, to: &Arc<LogDir>) {
 
 /// Makes a log directory fail with an I/O error.
 fn fail(sim: &SimDisk, dir: &Arc<LogDir>) {
-    sim.inject(Fault::next(OpKind::CreateDir, Failure::Io));
+    sim.inject(Fault::next(OpKind::CreateDir, InjectedFailure::Io));
     Log::create(dir, "fails-0", OTHER, LogConfig::default()).unwrap_err();
     assert!(dir.failed());
 }
@@ -124,10 +124,10 @@ fn a_directory_that_cannot_be_listed_opens_no_logs() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     cut_move(&dirs.all()[0], &dirs.all()[1]);
-    sim.inject(Fault::next(OpKind::Read, Failure::NoDescriptors));
+    sim.inject(Fault::next(OpKind::Read, InjectedFailure::NoDescriptors));
     dirs.resolve_duplicates().unwrap_err();
     assert!(!dirs.all()[0].failed(), "the disk is in order");
-    sim.inject(Fault::next(OpKind::Read, Failure::Io));
+    sim.inject(Fault::next(OpKind::Read, InjectedFailure::Io));
     assert!(dirs.resolve_duplicates().unwrap().is_empty());
     assert!(dirs.all()[0].failed());
     assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(1));
@@ -149,10 +149,10 @@ fn a_log_that_was_served_while_the_newer_one_was_missing_is_not_removed() {
         let without = LogDirs::new(away, Some(0), is_dir_missing);
         without.resolve_duplicates().unwrap();
         assert!(without.may_be_older());
-        let mut log = Log::open(&a, "t-0", LogConfig::default(), LastStop::Clean).unwrap();
+        let mut log = Log::open(&a, "t-0", LogConfig::default(), LastShutdown::Clean).unwrap();
         append(&mut log).unwrap();
         log.close().unwrap();
-        let cut = sim.power_failure(host::sim::Subset::None);
+        let cut = sim.power_failure(host::sim::SurvivingChanges::None);
         let both = LogDirs::new(vec![dir_on(&cut, "/a"), dir_on(&cut, "/b")], Some(0), false);
         let error = both.resolve_duplicates().unwrap_err().to_string();
         assert!(error.contains("the partition t-0 lies in both /a and /b"), "{error}");
@@ -160,7 +160,7 @@ fn a_log_that_was_served_while_the_newer_one_was_missing_is_not_removed() {
         drop(dir_on(&sim, "/b").set_aside("t-0").unwrap());
         let whole = LogDirs::new(vec![dir_on(&sim, "/a"), dir_on(&sim, "/b")], Some(0), false);
         assert!(whole.resolve_duplicates().unwrap().is_empty() && !whole.may_be_older());
-        let log = Log::open(&whole.all()[0], "t-0", LogConfig::default(), LastStop::Clean).unwrap();
+        let log = Log::open(&whole.all()[0], "t-0", LogConfig::default(), LastShutdown::Clean).unwrap();
         assert_eq!(log.reader().end().offset, Offset(2));
         drop(log);
         drop(dir_on(&sim, "/a").set_aside("t-0").unwrap());
@@ -173,7 +173,7 @@ fn after_an_interrupted_move_the_complete_copy_is_used() {
     cut_move(&dirs.all()[0], &dirs.all()[1]);
     assert_eq!(dirs.resolve_duplicates().unwrap().len(), 1);
     assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(1));
-    drop(Log::open(&dirs.all()[1], "t-0", LogConfig::default(), LastStop::Clean).unwrap());
+    drop(Log::open(&dirs.all()[1], "t-0", LogConfig::default(), LastShutdown::Clean).unwrap());
     assert!(!dirs.may_be_older() && !dirs.all()[1].was_moved_here("t-0").unwrap());
 }
 
@@ -225,9 +225,9 @@ fn an_unreadable_directory_does_not_hide_the_logs_of_others() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     drop(Log::create(&dirs.all()[2], "t-0", TOPIC, LogConfig::default()).unwrap());
-    sim.inject(Fault::next(OpKind::Open, Failure::Io));
+    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io));
     assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(2));
-    sim.inject(Fault::next(OpKind::Open, Failure::Io));
+    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io));
     dirs.find("t-1", TOPIC, &ListedLogs::default()).unwrap_err();
 }
 

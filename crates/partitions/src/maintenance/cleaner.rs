@@ -17,7 +17,7 @@ use config::{CleanerConfig, in_force};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadEndGuard};
 use record::{BrokerId, Timestamp};
-use storage::{CompactionError, CompactionMemory, CompactionOutcome, CompactionRun, DirtyPart};
+use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyPart};
 
 use super::stop_signal::StopSignal;
 use crate::partition::Partition;
@@ -191,7 +191,7 @@ impl Cleaner {
         let (rules, pace) = (partition.compaction_rules(), |bytes| self.pace(bytes));
         let began = self.clock.monotonic();
         let log = partition.reader().log_name();
-        match compaction.run(&CompactionRun { part, rules, memory, now, secret, pace: &pace }) {
+        match compaction.run(&CompactionOptions { part, rules, memory, now, secret, pace: &pace }) {
             Ok(outcome) => {
                 let CompactionOutcome { compacted_to, bytes_before, bytes_after } = outcome;
                 let took_ms = self.clock.monotonic().saturating_sub(began).as_millis();

@@ -15,7 +15,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
 use arc_swap::ArcSwap;
-use config::Intervals;
+use config::LogTaskIntervals;
 use host::Clock;
 use metrics::{Metrics, ThreadEndGuard};
 use record::Timestamp;
@@ -26,12 +26,12 @@ use crate::partition::{Partition, RetentionError};
 use crate::view::{HostedTopic, View};
 use clock_jumps::ClockJumpDetector;
 use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
-pub use shared_task::SharedTask;
-pub use signal::{TasksSignal, signal_channel};
+pub use shared_task::SharedTaskDeadline;
+pub use signal::{PeriodicTasksSignal, signal_channel};
 
 /// The running thread for the periodic work on one log directory.
-pub struct TasksThread {
-    signals: SyncSender<TasksSignal>,
+pub struct PeriodicTasksThread {
+    signals: SyncSender<PeriodicTasksSignal>,
     thread: JoinHandle<()>,
 }
 
@@ -41,7 +41,7 @@ pub struct PeriodicTasks {
     pub dir: Arc<LogDir>,
     /// The time at which offline partitions are tried again. The threads of all log directories share it, so that only one of
     /// them does this work.
-    pub open_offline: Arc<SharedTask>,
+    pub open_offline: Arc<SharedTaskDeadline>,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
     /// The files of deleted logs and segments, which this thread removes when they are due.
@@ -54,7 +54,7 @@ pub struct PeriodicTasks {
     pub metrics: Arc<Metrics>,
 }
 
-impl TasksThread {
+impl PeriodicTasksThread {
     /// Starts the thread for the periodic work of one log directory. `signals` and `received` are the two ends of its
     /// [`signal_channel`].
     ///
@@ -62,22 +62,22 @@ impl TasksThread {
     /// The operating system refuses another thread.
     pub fn start(
         tasks: PeriodicTasks,
-        intervals: &Intervals,
-        signals: SyncSender<TasksSignal>,
-        received: Receiver<TasksSignal>,
-    ) -> io::Result<TasksThread> {
+        intervals: &LogTaskIntervals,
+        signals: SyncSender<PeriodicTasksSignal>,
+        received: Receiver<PeriodicTasksSignal>,
+    ) -> io::Result<PeriodicTasksThread> {
         let schedule = TaskSchedule::new(intervals, tasks.clock.monotonic());
         let thread = thread::Builder::new().name("tasks".to_owned()).spawn(move || {
             let _guard = ThreadEndGuard { metrics: Arc::clone(&tasks.metrics), flag: |metrics| &metrics.tasks_ended };
             tasks.run(schedule, &received);
         })?;
-        Ok(TasksThread { signals, thread })
+        Ok(PeriodicTasksThread { signals, thread })
     }
 
     /// Ends the thread for periodic work once its present task is done.
     pub fn stop(self) {
         // Fails when the thread has ended already, after a panic. Joining it reports that.
-        let _ = self.signals.send(TasksSignal::Stop);
+        let _ = self.signals.send(PeriodicTasksSignal::Stop);
         if self.thread.join().is_err() {
             tracing::error!("the thread that applies retention and writes checkpoints panicked");
         }
@@ -85,7 +85,7 @@ impl TasksThread {
 }
 
 impl PeriodicTasks {
-    fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<TasksSignal>) {
+    fn run(&self, mut schedule: TaskSchedule, signals: &Receiver<PeriodicTasksSignal>) {
         let mut jumps = ClockJumpDetector::from(&self.clock);
         loop {
             while let Some(task) = schedule.take_due(self.clock.monotonic()) {
@@ -93,10 +93,10 @@ impl PeriodicTasks {
             }
             let wait = schedule.next_due().saturating_sub(self.clock.monotonic());
             match signals.recv_timeout(wait) {
-                Ok(TasksSignal::SettingsChanged) => {
+                Ok(PeriodicTasksSignal::SettingsChanged) => {
                     schedule.run_now(PeriodicTaskKind::Retention, self.clock.monotonic())
                 }
-                Ok(TasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,
+                Ok(PeriodicTasksSignal::Stop) | Err(RecvTimeoutError::Disconnected) => return,
                 Err(RecvTimeoutError::Timeout) => {}
             }
         }

@@ -24,10 +24,10 @@ use config::{CleanerConfig, in_force};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadEndGuard};
 use record::{BrokerId, Offset, Timestamp};
-use storage::{CompactionMemory, LogDir, LostRecords, RepairError, RepairRun};
+use storage::{CompactionMemory, LogDir, LostRecords, RepairError, RepairOptions};
 
 use super::stop_signal::StopSignal;
-use crate::broker_connections::BrokerRoute;
+use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::view::View;
@@ -54,7 +54,7 @@ pub struct Scrubber {
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
     /// The settings of connections to the other replicas.
-    pub route: BrokerRoute,
+    pub route: BrokerConnectOptions,
     /// The clock that decides which segments are due.
     pub clock: Clock,
     /// The source of the secrets with which keys are hashed.
@@ -286,7 +286,7 @@ impl Scrubber {
             load_factor: settings.load_factor,
             buffer_bytes: BUFFER_BYTES,
         };
-        let run = RepairRun {
+        let run = RepairOptions {
             replica: &|_| Err(io::Error::other(NO_REPLICA)),
             stable: partition.last_stable().offset,
             is_compacted: partition.cleanup().compacts,
@@ -302,7 +302,7 @@ impl Scrubber {
                 let records = replicas.read(broker, partition_key, from)?;
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
             };
-            match scrub.repair(base_offset, &RepairRun { replica: &replica, ..run }) {
+            match scrub.repair(base_offset, &RepairOptions { replica: &replica, ..run }) {
                 // Only this replica can't help, so the next one is tried.
                 Err(RepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
                 repaired => return repaired,

@@ -1,7 +1,7 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
 use record::Timestamp;
-use storage::{Compaction, CompactionRules, DirtyPart, ReadError, Scrub};
+use storage::{Compaction, CompactionSettings, DirtyPart, ReadError, Scrub};
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
@@ -28,7 +28,7 @@ impl Partition {
     }
 
     /// Returns the topic's settings for compactions.
-    pub fn compaction_rules(&self) -> CompactionRules {
+    pub fn compaction_rules(&self) -> CompactionSettings {
         self.settings.load().topic.compaction
     }
 

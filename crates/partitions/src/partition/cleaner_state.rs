@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use record::Timestamp;
-use storage::{CompactionError, LogReader, Obstacle};
+use storage::{CompactionError, LogReader, UncleanableSegment};
 
 /// The state of a partition's log for the log cleaner and for metrics: how dirty it is, and the result of the last compaction.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ struct FailedCompaction {
     kind: &'static str,
     reason: String,
     /// The segment to blame. Once the log has it no more, the next attempt follows at once.
-    obstacle: Option<Obstacle>,
+    obstacle: Option<UncleanableSegment>,
     pause: Duration,
     /// The time of the next attempt on the monotonic clock.
     next_attempt: Duration,
@@ -96,7 +96,7 @@ impl CleanerState {
         let before = failure.take();
         let pause = before.as_ref().map_or(PAUSE_MIN, |before| (before.pause * 2).min(PAUSE_MAX));
         let is_new = before.is_none_or(|before| before.reason != reason);
-        let (kind, obstacle) = (error.kind(), Obstacle::of(error, log));
+        let (kind, obstacle) = (error.kind(), UncleanableSegment::of(error, log));
         *failure = Some(FailedCompaction { kind, reason, obstacle, pause, next_attempt: now + pause });
         // Only a new reason asks the scrubber, or each retry would have it read the whole log again.
         self.is_suspect.fetch_or(is_new, Relaxed);

@@ -13,9 +13,9 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use net::wake::Wake;
-use record::{BrokerId, FinishedBatches, FinishedError, LeaderEpoch, Offset, Timestamp};
-use replica::{EpochEnd, Realignment, truncation};
-use storage::{AppendError, AppendFinishedError, Log};
+use record::{BrokerId, LeaderEpoch, Offset, ReplicatedBatchError, ReplicatedBatches, Timestamp};
+use replica::{EpochEnd, OutOfRangeAction, truncation};
+use storage::{AppendAsFollowerError, AppendError, Log};
 
 use super::Partition;
 use super::errors::PartitionAppendError;
@@ -26,7 +26,7 @@ pub use truncated_records::RemovedFiles;
 
 /// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FetchPosition {
+pub struct NextMetadataFetch {
     /// The leader epoch that the follower knows.
     pub epoch: LeaderEpoch,
     /// The end of the follower's log. A fetch from there acknowledges all records before.
@@ -82,13 +82,13 @@ pub enum FollowerAppendError {
     Unavailable(PartitionAppendError),
     /// The leader's records are damaged or in the wrong order.
     #[error(transparent)]
-    Invalid(#[from] FinishedError),
+    Invalid(#[from] ReplicatedBatchError),
     /// The leader's response has bytes, but no whole batch.
     #[error("the leader sent only a part of the batch at offset {0}")]
     Cut(Offset),
     /// The leader's records don't continue the log.
     #[error("the leader's records don't continue the log: {0}")]
-    Misplaced(AppendFinishedError),
+    Misplaced(AppendAsFollowerError),
     /// The leader claims that the logs diverge, but names no difference.
     #[error(
         "the leader names epoch {} and offset {} as the place where the logs diverge, but they agree up to there",
@@ -101,10 +101,10 @@ pub enum FollowerAppendError {
     Log(AppendError),
 }
 
-impl From<AppendFinishedError> for FollowerAppendError {
-    fn from(error: AppendFinishedError) -> FollowerAppendError {
+impl From<AppendAsFollowerError> for FollowerAppendError {
+    fn from(error: AppendAsFollowerError) -> FollowerAppendError {
         match error {
-            AppendFinishedError::Append(error) => FollowerAppendError::Log(error),
+            AppendAsFollowerError::Append(error) => FollowerAppendError::Log(error),
             misplaced => FollowerAppendError::Misplaced(misplaced),
         }
     }
@@ -119,12 +119,12 @@ impl From<AppendError> for FollowerAppendError {
 impl Partition {
     /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its log is out of
     /// service.
-    pub fn fetch_from(&self) -> Option<FetchPosition> {
+    pub fn fetch_from(&self) -> Option<NextMetadataFetch> {
         let place = self.log.with(|log| {
             let Leadership { epoch, is_here } = self.leadership.load();
             let (log_start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
             let last_epoch = if end > log_start { log.epoch_at(Offset(end.0 - 1)) } else { LeaderEpoch::NONE };
-            (!is_here).then_some(FetchPosition { epoch, end, last_epoch, log_start })
+            (!is_here).then_some(NextMetadataFetch { epoch, end, last_epoch, log_start })
         });
         place.ok().flatten()
     }
@@ -141,13 +141,13 @@ impl Partition {
     /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the batches.
     pub fn append_copies(
         self: &Arc<Self>,
-        fetched: &FetchPosition,
+        fetched: &NextMetadataFetch,
         records: &[u8],
         leader: LeaderOffsets,
         now: Timestamp,
     ) -> Result<RemovedFiles, FollowerAppendError> {
         // Checksums are checked before the lock of the log is taken.
-        let batches = FinishedBatches::check(records)?;
+        let batches = ReplicatedBatches::check(records)?;
         match batches.last() {
             // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader epoch.
             Some(last) if last.partition_leader_epoch > fetched.epoch => {
@@ -170,7 +170,7 @@ impl Partition {
                 let start = leader.log_start.max(self.log_start_offset()).min(end);
                 return Ok(truncated_records::copy_anew(log, copy, start)?);
             }
-            let appended = log.append_finished(&batches, now);
+            let appended = log.append_as_follower(&batches, now);
             let has_all = batches.is_empty() && end >= leader.high_watermark;
             // Also after a full disk has refused the batches, because it may make room.
             let settled = truncated_records::settle(log, copy, has_all);
@@ -223,12 +223,12 @@ impl Partition {
                 let to = log.end_of_epoch(LeaderEpoch(epoch.0 - 1)).map_or(start, |(_, end)| end);
                 return Ok(truncated_records::truncate(log, copy, to, end)?);
             }
-            Ok(match Realignment::new(end, leaders_start, leaders_end) {
-                Realignment::TruncateTo(to) => {
+            Ok(match OutOfRangeAction::new(end, leaders_start, leaders_end) {
+                OutOfRangeAction::TruncateTo(to) => {
                     truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
                 }
-                Realignment::RestartAt(at) => RemovedFiles::deleted(log.truncate_fully_and_start_at(at)?),
-                Realignment::Nothing => RemovedFiles::default(),
+                OutOfRangeAction::RestartAt(at) => RemovedFiles::deleted(log.truncate_fully_and_start_at(at)?),
+                OutOfRangeAction::Nothing => RemovedFiles::default(),
             })
         })
     }

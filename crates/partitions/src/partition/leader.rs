@@ -7,13 +7,15 @@ use std::time::Duration;
 
 use metadata::Image;
 use record::{BrokerId, LeaderEpoch, Offset};
-use replica::{Alteration, AlterationOutcome, FetchError, FollowerFetch, Leader, Progress, Term};
+use replica::{
+    FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, PartitionState,
+};
 use storage::{Log, LogPosition};
 use wire::ErrorCode;
 
 use super::leadership::Leadership;
 use super::replication::{FollowerState, ReplicationState, position_in};
-use super::{Partition, ReadEnd};
+use super::{Partition, ReadUpperBound};
 
 impl Partition {
     /// Applies the newest metadata of the partition, from the next batch on: its leader, its leader epoch and its replicas. `this` is
@@ -68,7 +70,7 @@ impl Partition {
             true => replication.high_watermark(),
             false => self.reader.end(),
         };
-        let term = Term {
+        let term = PartitionState {
             leader_epoch: assignment.leader_epoch,
             partition_epoch: assignment.partition_epoch,
             replicas: assignment.replicas.to_vec(),
@@ -172,7 +174,7 @@ impl Partition {
     /// Returns the change of the in-sync set that this node, as the leader, must request from the controller now; `None` if there is
     /// none. Pass the result to [`Partition::altered`]. `image` is the newest cluster metadata, `max_lag` is `replica.lag.time.max.ms`,
     /// and `now` the time on the monotonic clock.
-    pub fn alteration(&self, image: &Image, max_lag: Duration, now: Duration) -> Option<Alteration> {
+    pub fn alteration(&self, image: &Image, max_lag: Duration, now: Duration) -> Option<IsrAlteration> {
         let replication = self.replication.get().filter(|_| self.is_led_here())?;
         let assignment = image.topic_by_id(self.topic_id()).and_then(|topic| topic.partition(self.index()));
         assignment.into_iter().for_each(|assignment| self.count_like_controllers(assignment, image));
@@ -201,7 +203,7 @@ impl Partition {
     }
 
     /// Applies the result of a request to change the in-sync set.
-    pub fn altered(&self, alteration: &Alteration, outcome: AlterationOutcome) {
+    pub fn altered(&self, alteration: &IsrAlteration, outcome: IsrAlterationOutcome) {
         if let Some(replication) = self.replication.get() {
             replication.with_leader(|leader| leader.altered(alteration, outcome));
             self.advance_high_watermark();
@@ -239,7 +241,7 @@ impl Partition {
     }
 
     /// Returns the progress of each follower; nothing if there are none, or this node doesn't lead the partition.
-    pub fn followers(&self) -> Vec<Progress> {
+    pub fn followers(&self) -> Vec<FollowerProgress> {
         let replication = self.replication.get();
         replication.and_then(|of| of.with_leader(|leader| leader.followers().collect())).unwrap_or_default()
     }
@@ -249,8 +251,8 @@ impl Partition {
     pub fn closest_of(&self, nearer: &[BrokerId], offset: Offset) -> Option<BrokerId> {
         self.replication.get()?.with_leader(|leader| {
             let has_record =
-                |one: &Progress| one.end >= Some(offset) && one.log_start.is_some_and(|start| start <= offset);
-            let is_in_sync = |one: &Progress| leader.in_sync().contains(&one.follower);
+                |one: &FollowerProgress| one.end >= Some(offset) && one.log_start.is_some_and(|start| start <= offset);
+            let is_in_sync = |one: &FollowerProgress| leader.in_sync().contains(&one.follower);
             let near = leader.followers().filter(|one| nearer.contains(&one.follower));
             let closest = near.filter(has_record).filter(is_in_sync).max_by_key(|one| (one.end, one.caught_up_at));
             closest.map(|one| one.follower)
@@ -313,8 +315,8 @@ impl Partition {
     /// # Errors
     /// OFFSET_NOT_AVAILABLE while a new leader doesn't know yet which records of earlier leaders are committed (KIP-207). Followers need
     /// not wait for that.
-    pub fn latest_offset(&self, end: ReadEnd) -> Result<Offset, ErrorCode> {
-        if end == ReadEnd::LogEnd {
+    pub fn latest_offset(&self, end: ReadUpperBound) -> Result<Offset, ErrorCode> {
+        if end == ReadUpperBound::LogEnd {
             return Ok(self.reader.end().offset);
         }
         let high_watermark = self.high_watermark().offset;
@@ -322,7 +324,7 @@ impl Partition {
         match epoch_start {
             // The previous leader may have reported a higher offset, and offsets must not go back for clients.
             Some(start) if high_watermark < start => Err(ErrorCode::OFFSET_NOT_AVAILABLE),
-            _ if end == ReadEnd::LastStable => Ok(self.last_stable().offset),
+            _ if end == ReadUpperBound::LastStable => Ok(self.last_stable().offset),
             _ => Ok(high_watermark),
         }
     }

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use record::{BrokerId, Offset};
-use replica::{Leader, Term};
+use replica::{Leader, PartitionState};
 use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
 
 use super::waiters::Waiters;
@@ -54,7 +54,7 @@ impl ReplicationState {
 
     /// Applies newer metadata of a partition that this node, the broker `own`, leads. In a new leader epoch, which begins at
     /// `epoch_start`, no follower has fetched yet. Returns whether the in-sync set should change.
-    pub fn lead(&self, own: BrokerId, term: Term, epoch_start: LogPosition, now: Duration) -> bool {
+    pub fn lead(&self, own: BrokerId, term: PartitionState, epoch_start: LogPosition, now: Duration) -> bool {
         let mut leader = self.lock();
         match &mut *leader {
             // Within one epoch the followers' progress stays valid. In a new one they may have truncated their logs.

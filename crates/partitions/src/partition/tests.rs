@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::mpsc;
 use std::task::Context;
 
-use host::sim::{Failure, Fault, OpKind};
+use host::sim::{Fault, InjectedFailure, OpKind};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
 use net::wake::Wake;
@@ -53,7 +53,7 @@ fn append(partition: &Arc<Partition>, records: usize) -> AckPoint {
     (0..records).for_each(|_| _ = builder.append(NOW, None, Some(b"value"), &[]));
     let bytes = builder.build();
     let batch = record::validate(&bytes, &partition.rules(NOW)).unwrap();
-    partition.append(&[batch], NOW, &mut storage::Outcomes::new()).unwrap()
+    partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap()
 }
 
 /// Returns a partition whose only flush thread is busy until the field `held` is dropped.
@@ -97,7 +97,7 @@ fn without_flush_messages_an_acknowledgement_waits_for_no_sync() {
     let partition = partition(&sim, TopicConfig::default(), Pool::inline());
     // The first batch of an epoch syncs the epochs' checkpoint.
     append(&partition, 1);
-    sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     let until = append(&partition, 2);
     assert_eq!(is_safe(&partition, until), Some(true));
     assert_eq!(partition.high_watermark().offset, Offset(3));
@@ -158,7 +158,7 @@ fn records_that_the_disk_fails_to_sync_are_never_acknowledged_nor_read() {
     let sim = SimDisk::new();
     let partition = partition(&sim, flush_messages(1), Pool::inline());
     let first = append(&partition, 1);
-    sim.inject(Fault::next(OpKind::Sync, Failure::Io));
+    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
     let second = append(&partition, 1);
     assert_eq!(is_safe(&partition, first), Some(true));
     assert_eq!(is_safe(&partition, second), Some(false));
@@ -247,7 +247,7 @@ fn batches_get_the_epoch_of_the_present_leadership_and_are_refused_without_one()
     builder.append(NOW, None, Some(b"value"), &[]);
     let bytes = builder.build();
     let batch = record::validate(&bytes, &partition.rules(NOW)).unwrap();
-    let appended = partition.append(&[batch], NOW, &mut storage::Outcomes::new());
+    let appended = partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new());
     assert!(matches!(appended, Err(PartitionAppendError::NotLeader)));
     assert_eq!(partition.reader().end().offset, Offset(2));
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use record::{ProducerEpoch, ProducerId, Timestamp};
-use storage::{Enrolment, LogPosition, SequenceError, TransactionEnd};
+use storage::{LogPosition, SequenceError, TransactionEnd, VerificationGuard};
 
 use super::Partition;
 use super::ack_point::AckPoint;
@@ -42,18 +42,18 @@ impl Partition {
     ///
     /// # Errors
     /// The producer has a newer epoch. Without a log there is no guard either: the append fails with an error of its own.
-    pub fn begin_enrolment(
+    pub fn begin_verification(
         &self,
         producer: ProducerId,
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Result<Option<Enrolment>, SequenceError> {
-        self.log.with(|log| log.begin_enrolment(producer, epoch, first_sequence, now)).unwrap_or(Ok(None))
+    ) -> Result<Option<VerificationGuard>, SequenceError> {
+        self.log.with(|log| log.begin_verification(producer, epoch, first_sequence, now)).unwrap_or(Ok(None))
     }
 
     /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the transaction.
-    pub fn enrol(&self, producer: ProducerId, guard: Enrolment) {
+    pub fn complete_verification(&self, producer: ProducerId, guard: VerificationGuard) {
         // Without a log there is nothing to write to.
         let _ = self.log.with(|log| log.confirm_verification(producer, guard));
     }
@@ -62,9 +62,9 @@ impl Partition {
     ///
     /// # Errors
     /// The transaction has ended since it was verified.
-    pub fn check_enrolled(&self, producer: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
+    pub fn check_verified(&self, producer: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
         // Without a log, the write fails for that reason.
-        self.log.with(|log| log.check_enrolled(producer, epoch)).unwrap_or(Ok(()))
+        self.log.with(|log| log.check_verified(producer, epoch)).unwrap_or(Ok(()))
     }
 
     /// Returns the last stable offset: all transactions with records below it have ended, as far as replicas in sync know.

@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
-use config::Replication;
+use config::ReplicationConfig;
 use host::Clock;
 use metrics::Metrics;
 use metrics::replica_fetchers::ReplicaFetcherCounters;
@@ -14,7 +14,7 @@ use super::backoff::FailureSource;
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
-use crate::partition::{FetchPosition, FollowerAppendError, LeaderOffsets, Partition, RemovedFiles, Truncation};
+use crate::partition::{FollowerAppendError, LeaderOffsets, NextMetadataFetch, Partition, RemovedFiles, Truncation};
 use crate::replication_throttle::ReplicationThrottles;
 
 /// The part of the replica fetchers that applies responses to the logs. All their tasks share it.
@@ -22,7 +22,7 @@ pub struct FollowerAppender {
     /// The id of this node.
     pub this: BrokerId,
     /// The settings of replication, as read at startup.
-    pub settings: Replication,
+    pub settings: ReplicationConfig,
     /// The files of removed segments, which are deleted after `file.delete.delay.ms`.
     pub trash: Trash,
     /// The limits on the copying of throttled replicas.
@@ -46,7 +46,7 @@ impl FollowerAppender {
     pub fn apply(
         &self,
         followed: &FollowedPartition,
-        fetched: &FetchPosition,
+        fetched: &NextMetadataFetch,
         response: LeaderResponse<'_>,
     ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
@@ -103,7 +103,7 @@ impl FollowerAppender {
         &self,
         followed: &FollowedPartition,
         partition: &Arc<Partition>,
-        fetched: &FetchPosition,
+        fetched: &NextMetadataFetch,
         (records, bounds): (&[u8], LeaderOffsets),
     ) -> Result<(), FollowerAppendError> {
         let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;

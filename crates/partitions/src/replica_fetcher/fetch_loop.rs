@@ -16,7 +16,7 @@ use super::backoff::{Backoff, FailureSource};
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
-use super::requests::{FetchSizes, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
+use super::requests::{FetchSizeLimits, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
 
 /// A connection to one leader, and the partitions that are copied over it.
 pub struct FetchLoop {
@@ -95,7 +95,7 @@ impl FetchLoop {
     ) -> Result<ResponseFrame, LinkError> {
         self.link.set_addresses(target.addresses);
         let settings = &appender.settings;
-        let sizes = FetchSizes {
+        let sizes = FetchSizeLimits {
             min: settings.min_bytes,
             max: settings.response_max_bytes,
             partition_max: settings.partition_max_bytes,

@@ -24,7 +24,7 @@ use super::backoff::{Backoff, FailureSource};
 use super::fetch_outcome::FetchOutcome;
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::session::FollowerSession;
-use crate::partition::{FetchPosition, Partition};
+use crate::partition::{NextMetadataFetch, Partition};
 
 /// The partitions that are copied from one leader.
 pub struct FetchStates {
@@ -33,7 +33,7 @@ pub struct FetchStates {
     broker_epoch: i64,
     partitions: BTreeMap<PartitionKey, PartitionFetchState>,
     /// The partitions that the leader has in the fetch session, with the position that it knows.
-    known: BTreeMap<PartitionKey, FetchPosition>,
+    known: BTreeMap<PartitionKey, NextMetadataFetch>,
     /// The partitions whose position the leader may not know.
     changed: BTreeSet<PartitionKey>,
     /// The partitions that are not fetched before a time on the monotonic clock.
@@ -57,7 +57,7 @@ pub struct NextFetch {
     /// The fetch session, with the number of this fetch in it.
     pub session: FollowerSession,
     /// The partitions that are new for the leader or have another position, with the high watermarks that this node knows.
-    pub named: Vec<(PartitionKey, FetchPosition, Offset)>,
+    pub named: Vec<(PartitionKey, NextMetadataFetch, Offset)>,
     /// The partitions that the leader removes from the session.
     pub forgotten: Vec<PartitionKey>,
     /// The longest time that the leader waits for records.
@@ -66,7 +66,7 @@ pub struct NextFetch {
 
 /// The next step of copying from a leader.
 #[derive(Debug, PartialEq, Eq)]
-pub enum NextStep {
+pub enum NextFetcherStep {
     /// A fetch, which may be sent now.
     Fetch(NextFetch),
     /// A pause until this time on the monotonic clock, or until new partitions come.
@@ -78,7 +78,7 @@ pub enum NextStep {
 /// The state of a partition just before a fetch.
 enum FetchReadiness {
     /// The partition continues at this position, with the high watermark that the leader gets to know.
-    Ready(FetchPosition, Offset),
+    Ready(NextMetadataFetch, Offset),
     Rests(Duration),
     /// Another leader, or none, has the partition now, or its log is out of service.
     Gone,
@@ -134,7 +134,7 @@ impl FetchStates {
     }
 
     /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
-    pub fn fetched(&self, key: &PartitionKey) -> Option<FetchPosition> {
+    pub fn fetched(&self, key: &PartitionKey) -> Option<NextMetadataFetch> {
         self.known.get(key).copied()
     }
 
@@ -145,7 +145,7 @@ impl FetchStates {
     }
 
     /// Returns the next step at `now`. A fetch counts as sent: call [`FetchStates::responded`] or [`FetchStates::failed`] after it.
-    pub fn next(&mut self, appender: &FollowerAppender, now: Duration) -> NextStep {
+    pub fn next(&mut self, appender: &FollowerAppender, now: Duration) -> NextFetcherStep {
         while let Some(&(_, key)) = self.resting.first().filter(|(until, _)| *until <= now) {
             self.wake(&key);
             self.changed.insert(key);
@@ -170,13 +170,13 @@ impl FetchStates {
             }
         }
         if self.known.is_empty() && self.leaving.is_empty() {
-            return self.resting.first().map_or(NextStep::Nothing, |(until, _)| NextStep::Wait(*until));
+            return self.resting.first().map_or(NextFetcherStep::Nothing, |(until, _)| NextFetcherStep::Wait(*until));
         }
         // The leader must respond by then, or a resting partition would wait longer than its pause.
         let until_rested = self.resting.first().map_or(Duration::MAX, |(until, _)| until.saturating_sub(now));
         // Without partitions the fetch only closes the session.
         let longest = if self.known.is_empty() { Duration::ZERO } else { appender.settings.max_wait };
-        NextStep::Fetch(NextFetch {
+        NextFetcherStep::Fetch(NextFetch {
             session: self.session,
             named,
             forgotten: std::mem::take(&mut self.leaving).into_iter().collect(),

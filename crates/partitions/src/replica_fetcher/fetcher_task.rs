@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 
 use super::appender::FollowerAppender;
 use super::fetch_loop::{FetchLoop, FetchTarget};
-use super::fetch_states::{FetchStates, NextFetch, NextStep};
+use super::fetch_states::{FetchStates, NextFetch, NextFetcherStep};
 use super::partition_inbox::PartitionInbox;
 use super::session::FollowerSession;
 use crate::view::View;
@@ -27,7 +27,7 @@ use crate::view::View;
 /// The parts of the node that the tasks for all leaders share.
 pub struct FetcherContext {
     /// The part that applies responses to the logs.
-    pub copier: FollowerAppender,
+    pub appender: FollowerAppender,
     /// The latest view of the cluster, with the addresses of the leaders.
     pub published: Arc<ArcSwap<View>>,
     /// The name of the listener at which brokers connect to each other.
@@ -70,12 +70,12 @@ impl FetcherTask {
     /// Copies until this node follows the leader in no partition.
     pub async fn run(mut self) {
         let context = Arc::clone(&self.context);
-        let (appender, leader, inbox) = (&context.copier, self.leader, Arc::clone(&self.inbox));
+        let (appender, leader, inbox) = (&context.appender, self.leader, Arc::clone(&self.inbox));
         loop {
             self.main.states.add(inbox.take());
             self.main.states.registered(context.own_epoch());
             match self.main.states.next(appender, appender.clock().monotonic()) {
-                NextStep::Fetch(fetch) => {
+                NextFetcherStep::Fetch(fetch) => {
                     let added = fetch_added_partitions(&mut self.added, &context, leader, &inbox);
                     tokio::select! {
                         biased;
@@ -85,10 +85,10 @@ impl FetcherTask {
                     // The second fetch may have been dropped half-way. Nothing is lost: the next one continues where the logs end.
                     self.main.states.add(self.added.states.take());
                 }
-                NextStep::Wait(until) => wait(&inbox, until, appender).await,
-                NextStep::Nothing if inbox.close_if_empty() => return,
+                NextFetcherStep::Wait(until) => wait(&inbox, until, appender).await,
+                NextFetcherStep::Nothing if inbox.close_if_empty() => return,
                 // A partition has come since the inbox was read.
-                NextStep::Nothing => {}
+                NextFetcherStep::Nothing => {}
             }
         }
     }
@@ -97,7 +97,7 @@ impl FetcherTask {
 impl Drop for FetcherTask {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.context.copier.metrics.followers_ended.store(true, Relaxed);
+            self.context.appender.metrics.replica_fetchers_ended.store(true, Relaxed);
         }
     }
 }
@@ -109,18 +109,18 @@ async fn fetch_added_partitions(
     leader: BrokerId,
     inbox: &PartitionInbox,
 ) -> Infallible {
-    let appender = &of.copier;
+    let appender = &of.appender;
     inbox.filled().await;
     sleep(ADDED_PATIENCE).await;
     loop {
         fetch_loop.states.add(inbox.take());
         match fetch_loop.states.next(appender, appender.clock().monotonic()) {
-            NextStep::Fetch(fetch) => {
+            NextFetcherStep::Fetch(fetch) => {
                 let fetch = NextFetch { max_wait: fetch.max_wait.min(ADDED_WAIT), ..fetch };
                 fetch_loop.fetch(fetch, appender, of.target(leader)).await;
             }
-            NextStep::Wait(until) => wait(inbox, until, appender).await,
-            NextStep::Nothing => inbox.filled().await,
+            NextFetcherStep::Wait(until) => wait(inbox, until, appender).await,
+            NextFetcherStep::Nothing => inbox.filled().await,
         }
     }
 }
@@ -143,7 +143,7 @@ impl FetcherContext {
 
     /// Returns the epoch of this broker's registration; -1 if it isn't registered.
     fn own_epoch(&self) -> i64 {
-        self.published.load().image().broker(self.copier.this).map_or(-1, |broker| broker.epoch)
+        self.published.load().image().broker(self.appender.this).map_or(-1, |broker| broker.epoch)
     }
 }
 

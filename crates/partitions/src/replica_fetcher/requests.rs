@@ -18,7 +18,7 @@ pub const LOG_END: i64 = -1;
 
 /// The limits on the response to a follower's fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FetchSizes {
+pub struct FetchSizeLimits {
     /// The number of bytes for which the leader waits.
     pub min: u32,
     /// The largest number of bytes of all partitions together.
@@ -29,7 +29,7 @@ pub struct FetchSizes {
 
 /// Returns the request for `fetch`. `follower` is the id of this node, with the epoch of its registration: the leader takes a replica
 /// into the in-sync set only in the epoch that it fetched in (KIP-903).
-pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizes) -> FetchRequest<'static> {
+pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizeLimits) -> FetchRequest<'static> {
     let mut topics: BTreeMap<_, Vec<FetchPartition>> = BTreeMap::new();
     for ((topic, index), from, high_watermark) in &fetch.named {
         topics.entry(*topic).or_default().push(FetchPartition {

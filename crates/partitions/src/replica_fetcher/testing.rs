@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Replication, TopicConfig};
+use config::{ReplicationConfig, TopicConfig};
 use host::{Clock, Disk, Pool, SimClock, SimDisk};
 use metrics::Metrics;
-use net::outgoing::{Backoff, ConnectOptions, LinkOptions, Protection};
+use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, LinkOptions};
 use record::{BatchBuilder, BrokerId, Compression, Offset, PartitionIndex, Timestamp, Uuid};
-use storage::{LastStop, Log, LogDir, Outcomes, ReadOptions};
+use storage::{AppendOutcomes, LastShutdown, Log, LogDir, ReadOptions};
 
 use super::ReplicaFetchers;
 use super::appender::FollowerAppender;
@@ -57,14 +57,14 @@ impl TestReplica {
     /// Opens the replica of partition 0 on `sim` again, after a stop of which nothing is known.
     pub fn reopened(sim: &SimDisk) -> TestReplica {
         let topic = TopicConfig::default();
-        let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), LastStop::Unknown).expect("the disk works");
+        let log = Log::open(&log_dir(sim), "t-0", topic.log_config(), LastShutdown::Unknown).expect("the disk works");
         TestReplica::with(log, PartitionIndex(0), topic, Pool::inline())
     }
 
     /// Stops this replica of partition 0 on `sim`, cleanly or by the death of its process, and opens it again as a
     /// follower in `epoch`.
-    pub fn restarted(self, sim: &SimDisk, stop: LastStop, epoch: i32) -> TestReplica {
-        if stop == LastStop::Clean {
+    pub fn restarted(self, sim: &SimDisk, stop: LastShutdown, epoch: i32) -> TestReplica {
+        if stop == LastShutdown::Clean {
             self.note_high_watermark();
             let RetiredLog::Log(log) = self.retire() else { panic!("the replica is in service") };
             log.close().expect("the disk works");
@@ -126,7 +126,7 @@ impl TestReplica {
         (0..records).for_each(|_| _ = builder.append(NOW, None, Some(b"value"), &[]));
         let bytes = builder.build();
         let batch = record::validate(&bytes, &self.rules(NOW)).expect("the batch is valid");
-        self.partition.append(&[batch], NOW, &mut Outcomes::new()).expect("this node leads");
+        self.partition.append(&[batch], NOW, &mut AppendOutcomes::new()).expect("this node leads");
     }
 
     /// Returns the bytes of the log from the batch with `from` on.
@@ -148,7 +148,7 @@ fn log_dir(sim: &SimDisk) -> Arc<LogDir> {
 }
 
 /// Returns the part that applies responses to logs, with a clock that stands still.
-pub fn appender(settings: Replication, clock: &SimClock) -> FollowerAppender {
+pub fn appender(settings: ReplicationConfig, clock: &SimClock) -> FollowerAppender {
     let disk = Disk::sim(SimDisk::new());
     FollowerAppender {
         this: BrokerId(THIS),
@@ -167,11 +167,11 @@ pub fn replica_fetchers(trash: Trash) -> ReplicaFetchers {
         connect_timeout: Duration::from_secs(1),
         request_timeout: Duration::from_secs(1),
         max_response_bytes: 1 << 20,
-        protection: Protection::default(),
+        protection: ClientSecurity::default(),
     };
     let backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(1) };
     let context = FetcherContext {
-        copier: FollowerAppender { trash, ..appender(Replication::default(), &SimClock::at(0)) },
+        appender: FollowerAppender { trash, ..appender(ReplicationConfig::default(), &SimClock::at(0)) },
         published: Arc::default(),
         listener: "PLAINTEXT".to_owned(),
         link: LinkOptions { connect, greeting: None, backoff, requests_max: 1 },

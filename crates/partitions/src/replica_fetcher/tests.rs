@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use config::{Replication, ThrottledRates, ThrottledReplicas, TopicConfig};
+use config::{ReplicationConfig, ThrottledRates, ThrottledReplicas, TopicConfig};
 use host::{Clock, Pool, SimClock, SimDisk};
 use record::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 use storage::ReadMode;
@@ -8,17 +8,19 @@ use wire::messages::fetch::FetchPartition;
 use wire::{ErrorCode, Records};
 
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
-use super::fetch_states::{FetchStates, NextFetch, NextStep};
+use super::fetch_states::{FetchStates, NextFetch, NextFetcherStep};
 use super::followed_partition::PartitionKey;
-use super::requests::{FetchSizes, fetch_request};
+use super::requests::{FetchSizeLimits, fetch_request};
 use super::session::FollowerSession;
 use super::testing::{OTHER, TestReplica, appender};
 use super::*;
-use crate::fetch::{AttemptOptions, FetchClient, FollowerBroker, LeaderSide, PartitionRead, PartitionRequest};
+use crate::fetch::{
+    FetchRequester, FollowerBroker, LeaderFetchContext, PartitionRead, PartitionRequest, ReadAttemptOptions,
+};
 use crate::partition::testing::THIS;
 
 const START: Duration = Duration::ZERO;
-const SIZES: FetchSizes = FetchSizes { min: 1, max: 10 << 20, partition_max: 1 << 20 };
+const SIZES: FetchSizeLimits = FetchSizeLimits { min: 1, max: 10 << 20, partition_max: 1 << 20 };
 
 fn key(index: i32) -> PartitionKey {
     (Uuid([7; 16]), PartitionIndex(index))
@@ -47,7 +49,7 @@ fn next(
     now: Duration,
 ) -> ((i32, i32), Vec<i32>, Vec<i32>, u128) {
     match states.next(appender, now) {
-        NextStep::Fetch(NextFetch { session, named, forgotten, max_wait }) => (
+        NextFetcherStep::Fetch(NextFetch { session, named, forgotten, max_wait }) => (
             (session.id, session.epoch),
             named.iter().map(|((_, index), ..)| index.0).collect(),
             forgotten.iter().map(|(_, index)| index.0).collect(),
@@ -59,10 +61,10 @@ fn next(
 
 #[test]
 fn a_fetch_names_only_partitions_that_have_changed() {
-    let appender = appender(Replication::default(), &SimClock::at(0));
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
     let mut states = FetchStates::new(FollowerSession::NEW);
-    assert_eq!(states.next(&appender, START), NextStep::Nothing);
+    assert_eq!(states.next(&appender, START), NextFetcherStep::Nothing);
     states.add(replicas.iter().map(followed));
     assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0, 1], vec![], 500));
     states.responded(ErrorCode::NONE, 7);
@@ -82,7 +84,7 @@ fn a_fetch_names_only_partitions_that_have_changed() {
 
 #[test]
 fn a_broker_that_has_registered_again_names_all_partitions() {
-    let appender = appender(Replication::default(), &SimClock::at(0));
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
     let mut states = FetchStates::new(FollowerSession::NEW);
     states.add([followed(&replica)]);
@@ -95,7 +97,7 @@ fn a_broker_that_has_registered_again_names_all_partitions() {
 
 #[test]
 fn a_partition_that_fails_rests_while_others_go_on() {
-    let appender = appender(Replication::default(), &SimClock::at(0));
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
     let mut states = FetchStates::new(FollowerSession::NEW);
     states.add(replicas.iter().map(followed));
@@ -112,12 +114,12 @@ fn a_partition_that_fails_rests_while_others_go_on() {
     states.note(key(1), refused(), &appender, ms(20));
     assert_eq!(next(&mut states, &appender, ms(20)), ((7, 3), vec![], vec![0, 1], 0), "this closes the session");
     states.responded(ErrorCode::NONE, 0);
-    assert_eq!(states.next(&appender, ms(20)), NextStep::Wait(ms(40)));
+    assert_eq!(states.next(&appender, ms(20)), NextFetcherStep::Wait(ms(40)));
 }
 
 #[test]
 fn a_partition_with_another_leader_leaves_without_a_message() {
-    let appender = appender(Replication::default(), &SimClock::at(0));
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
     let mut states = FetchStates::new(FollowerSession::NEW);
     states.add([followed(&replica)]);
@@ -127,7 +129,7 @@ fn a_partition_with_another_leader_leaves_without_a_message() {
     states.note(key(0), FetchOutcome::refused(ErrorCode::NOT_LEADER_OR_FOLLOWER), &appender, START);
     assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![0], 0));
     states.responded(ErrorCode::NONE, 0);
-    assert_eq!(states.next(&appender, ms(20)), NextStep::Nothing);
+    assert_eq!(states.next(&appender, ms(20)), NextFetcherStep::Nothing);
     // The same leader was elected again.
     states.add([followed(&replica)]);
     assert_eq!(next(&mut states, &appender, ms(20)), ((0, 0), vec![0], vec![], 500));
@@ -135,14 +137,14 @@ fn a_partition_with_another_leader_leaves_without_a_message() {
 
 #[test]
 fn a_throttled_replica_waits_unless_it_has_all_records() {
-    let appender = appender(Replication::default(), &SimClock::at(0));
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let topic = TopicConfig { throttled_followers: ThrottledReplicas::All, ..TopicConfig::default() };
     let replica = follower(0, topic);
     appender.throttles.set_rates(ThrottledRates { follower: 1000, ..ThrottledRates::default() });
     appender.throttles.follower.spend(300, START);
     let mut states = FetchStates::new(FollowerSession::NEW);
     states.add([followed(&replica)]);
-    assert_eq!(states.next(&appender, START), NextStep::Wait(ms(300)));
+    assert_eq!(states.next(&appender, START), NextFetcherStep::Wait(ms(300)));
     replica.traffic().set_lag(Some(0));
     states.add([followed(&replica)]);
     assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0], vec![], 500));
@@ -151,9 +153,9 @@ fn a_throttled_replica_waits_unless_it_has_all_records() {
 /// Has `leader` respond to the fetch of a partition, and applies the response.
 fn exchange(leader: &TestReplica, states: &mut FetchStates, appender: &FollowerAppender, fetch: &NextFetch) {
     let request = fetch_request(fetch, (BrokerId(OTHER), 5), SIZES);
-    let side = LeaderSide { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
-    let sender = FetchClient::Follower(FollowerBroker { id: BrokerId(OTHER), epoch: 5, leader: side });
-    let options = AttemptOptions {
+    let side = LeaderFetchContext { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
+    let sender = FetchRequester::Follower(FollowerBroker { id: BrokerId(OTHER), epoch: 5, leader: side });
+    let options = ReadAttemptOptions {
         sender: &sender,
         is_first: true,
         position: None,
@@ -182,14 +184,14 @@ fn a_follower_agrees_with_its_leader_after_few_fetches() {
     for (own, leaders, fetches) in
         [(&[][..], &[1, 1, 2][..], 2), (&[1, 1], &[1, 1, 2], 2), (&[1, 1, 1], &[1, 2], 3), (&[1, 3, 5], &[1, 2, 4], 4)]
     {
-        let appender = appender(Replication::default(), &SimClock::at(0));
+        let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
         let (leader, follower) = (TestReplica::leading(leaders), TestReplica::leading(own));
         leader.lead(9);
         follower.follow(9);
         let mut states = FetchStates::new(FollowerSession::NEW);
         states.add([followed(&follower)]);
         for _ in 0..fetches {
-            let NextStep::Fetch(fetch) = states.next(&appender, START) else { panic!("{own:?} {leaders:?}") };
+            let NextFetcherStep::Fetch(fetch) = states.next(&appender, START) else { panic!("{own:?} {leaders:?}") };
             exchange(&leader, &mut states, &appender, &fetch);
         }
         assert_eq!(follower.records(Offset(0)), leader.records(Offset(0)), "{own:?} {leaders:?}");

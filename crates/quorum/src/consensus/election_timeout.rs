@@ -7,7 +7,7 @@ use raft::StateRole;
 use raft::eraftpb::MessageType;
 
 use super::raft_node::Quorum;
-use crate::message::Message;
+use crate::message::RaftMessage;
 
 /// The number of ticks before the shortest election timeout from which on the timeout counts as near.
 const NEAR_TICKS: usize = 2;
@@ -46,7 +46,7 @@ impl Quorum {
 
     /// Returns whether `message` shows that the leader which this member follows has lost its leadership, because it
     /// asks for votes.
-    pub fn shows_resignation(&self, message: &Message) -> bool {
+    pub fn shows_resignation(&self, message: &RaftMessage) -> bool {
         let (raft, message) = (&self.engine.raft, &message.inner);
         // A pre-vote carries the term after its sender's, so a late one from before the election doesn't match.
         message.msg_type == MessageType::MsgRequestPreVote && message.from == raft.leader_id && message.term > raft.term

@@ -17,10 +17,10 @@ use raft::eraftpb::MessageType;
 use record::planted::{self, Bug};
 
 use super::raft_node::Quorum;
-use crate::error::StepError;
+use crate::error::RaftMessageError;
 use crate::membership::member::{MemberId, is_same_place};
 use crate::membership::roster::Roster;
-use crate::message::Message;
+use crate::message::RaftMessage;
 
 impl Quorum {
     /// Learns from the roster of another node: new addresses of members, and that the own list of voters is outdated.
@@ -70,7 +70,7 @@ impl Quorum {
     }
 
     /// Checks that the sender of a message may take part in the quorum, and notes its sign of life.
-    pub(crate) fn admit(&mut self, message: &Message) -> Result<(), StepError> {
+    pub(crate) fn admit(&mut self, message: &RaftMessage) -> Result<(), RaftMessageError> {
         use MessageType::*;
         let (sender, inner) = (MemberId::from(message.from()), &message.inner);
         let is_of_leader = matches!(inner.msg_type, MsgAppend | MsgHeartbeat | MsgSnapshot);
@@ -78,7 +78,7 @@ impl Quorum {
         // The log of a sole voter and that of another leader may have different entries with equal terms.
         let is_foreign = (is_of_leader || is_of_candidate) && self.votes_alone();
         if is_foreign || (is_of_candidate && inner.index < self.index_of_candidates()) {
-            return Err(StepError::NoVoter(sender));
+            return Err(RaftMessageError::NoVoter(sender));
         }
         // A deposed leader still sends with its old term, and gets none of a leader's trust.
         let leads = is_of_leader && inner.term >= self.engine.raft.term;
@@ -88,7 +88,7 @@ impl Quorum {
                 // The member may return to its committed address, if the process at the newer one is silent.
                 let is_back = is_listed && self.contacts.is_silent(sender);
                 if !leads && !is_back {
-                    return Err(StepError::OtherAddress(sender));
+                    return Err(RaftMessageError::OtherAddress(sender));
                 }
                 self.relocate(message.from());
             }

@@ -15,12 +15,12 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use super::election_delay::ElectionDelay;
 use super::lost_entries;
 use super::peer_contacts::PeerContacts;
-use crate::error::{ChangeError, ProposeError, QuorumError, StepError, is_full};
+use crate::error::{ChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
 use crate::membership::change;
-use crate::membership::change::Change;
+use crate::membership::change::MembershipChange;
 use crate::membership::member::MemberId;
-use crate::membership::quorum_status::{Replica, Standing, Status};
-use crate::message::Message;
+use crate::membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
+use crate::message::RaftMessage;
 use crate::storage::journal::{Journal, JournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::state_file;
@@ -69,7 +69,7 @@ const ENTRY_BYTES_MAX: u64 = 64;
 
 /// A batch of records that a majority of the voters has stored.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Committed {
+pub struct CommittedBatch {
     /// The end of the metadata log after the batch, if the batch counts. [`Quorum::propose`] returned an equal value for it; with
     /// another epoch, the batch of another leader took the place of the proposal, which is lost.
     pub end: LogEnd,
@@ -82,21 +82,22 @@ pub struct Committed {
 
 /// The result of one turn of the member ([`Quorum::ready`]): new batches, and messages to other members.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct ReadyOutput {
     /// The batches that were committed since the last call, in order. [`Quorum::image`] already contains their changes.
-    pub committed: Vec<Committed>,
+    pub committed: Vec<CommittedBatch>,
     /// `true` if the member got a copy of the whole cluster metadata from the leader, in place of its own.
     pub installed_snapshot: bool,
     /// The messages that the caller must send to other members. Everything that they acknowledge is durable.
-    pub messages: Vec<Message>,
+    pub messages: Vec<RaftMessage>,
 }
 
 impl Quorum {
     /// Returns the leader, the members and the progress of the log, as this member knows them.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> QuorumStatus {
         let applied = self.applied();
-        let replica = |member: &Arc<Voter>| Replica { member: Voter::clone(member), log_end: self.log_end_of(member) };
-        Status {
+        let replica =
+            |member: &Arc<Voter>| QuorumReplica { member: Voter::clone(member), log_end: self.log_end_of(member) };
+        QuorumStatus {
             leader: self.leader(),
             epoch: self.epoch(),
             high_watermark: applied.image.end().offset,
@@ -106,11 +107,11 @@ impl Quorum {
         }
     }
 
-    fn standing(&self) -> Standing {
+    fn standing(&self) -> MemberSyncState {
         let (applied, is_active) = (self.applied(), self.is_leader());
         let others = applied.members.all().map(|member| MemberId::from(&**member));
         let others = others.filter(|member| *member != MemberId::from(&*self.member));
-        Standing {
+        MemberSyncState {
             applied: applied.position.index,
             stored: self.engine.raft.raft_log.last_index(),
             voters_since: applied.voters_since,
@@ -186,7 +187,7 @@ impl Quorum {
     }
 
     /// Returns this member, with the endpoints that it was opened with. Other members know it by older endpoints until a
-    /// [`Change::Update`] is committed.
+    /// [`MembershipChange::Update`] is committed.
     pub fn member(&self) -> Voter {
         Voter::clone(&self.member)
     }
@@ -236,7 +237,7 @@ impl Quorum {
     }
 
     /// Proposes to change the members of the quorum. Only the leader can do this.
-    pub fn change(&mut self, change: &Change) -> Result<(), ChangeError> {
+    pub fn change(&mut self, change: &MembershipChange) -> Result<(), ChangeError> {
         // One change at a time keeps a voter in common between any two majorities.
         self.check_ready_for_change()?;
         let member = change.member();
@@ -244,17 +245,25 @@ impl Quorum {
             self.applied().voters().find(|voter| voter.node == member.node).map(|voter| MemberId::from(&**voter));
         let is_known = self.applied().members.get(member.number()).is_some();
         match (change, voter) {
-            (Change::Remove(_) | Change::Demote(_) | Change::Update(_), _) if !is_known => {
+            (MembershipChange::Remove(_) | MembershipChange::Demote(_) | MembershipChange::Update(_), _)
+                if !is_known =>
+            {
                 return Err(ChangeError::UnknownMember(member));
             }
             // The engine panics if it leads without being a voter.
-            (Change::Remove(_) | Change::Demote(_), _) if member.number() == self.engine.raft.id => {
+            (MembershipChange::Remove(_) | MembershipChange::Demote(_), _)
+                if member.number() == self.engine.raft.id =>
+            {
                 return Err(ChangeError::LeaderLeaves(member.node));
             }
             // A repeated request to join must not cost a vote.
-            (Change::AddLearner(_), Some(voter)) if voter == member => return Err(ChangeError::NodeVotes(voter)),
+            (MembershipChange::AddLearner(_), Some(voter)) if voter == member => {
+                return Err(ChangeError::NodeVotes(voter));
+            }
             // Kafka's tools could not tell two voters with one node id apart.
-            (Change::AddVoter(_), Some(voter)) if voter != member => return Err(ChangeError::NodeVotes(voter)),
+            (MembershipChange::AddVoter(_), Some(voter)) if voter != member => {
+                return Err(ChangeError::NodeVotes(voter));
+            }
             _ => {}
         }
         let change = change.to_engine(voter == Some(member));
@@ -295,23 +304,23 @@ impl Quorum {
 
     /// Passes a message from another member to the Raft engine. Rejects messages to other members, and those that the engine cannot
     /// handle. [`Quorum::ready`] returns the responses.
-    pub fn step(&mut self, message: Message) -> Result<(), StepError> {
+    pub fn step(&mut self, message: RaftMessage) -> Result<(), RaftMessageError> {
         // The number includes the directory id, so a node with a new disk never answers for its former self (KIP-853).
         if message.inner.to != self.engine.raft.id {
-            return Err(StepError::NotForMe(message.to().into()));
+            return Err(RaftMessageError::NotForMe(message.to().into()));
         }
         // All checks come before the engine sees the message, because its changes can't be taken back.
         self.check(&message.inner)?;
         self.admit(&message)?;
         self.make_room_for(&message.inner)?;
-        let Message { sender, inner, .. } = message;
+        let RaftMessage { sender, inner, .. } = message;
         // A new member must answer the leader before its log names that member.
         self.senders.insert(inner.from, sender);
-        lost_entries::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(StepError::Engine)
+        lost_entries::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(RaftMessageError::Engine)
     }
 
     /// Checks what the engine takes for granted. It would panic otherwise.
-    fn check(&self, message: &eraftpb::Message) -> Result<(), StepError> {
+    fn check(&self, message: &eraftpb::Message) -> Result<(), RaftMessageError> {
         let last_index = self.engine.raft.raft_log.last_index();
         match message.msg_type {
             // Decoded on trial: an error during the installation would stop this member.
@@ -319,11 +328,11 @@ impl Quorum {
             MessageType::MsgAppend => {
                 let follows = |(index, entry): (u64, &Entry)| message.index.checked_add(index) == Some(entry.index);
                 if !(1..).zip(&message.entries).all(follows) {
-                    return Err(StepError::Contradiction);
+                    return Err(RaftMessageError::Contradiction);
                 }
             }
             MessageType::MsgAppendResponse if !message.reject && message.index > last_index => {
-                return Err(StepError::Contradiction);
+                return Err(RaftMessageError::Contradiction);
             }
             _ => {}
         }
@@ -331,14 +340,15 @@ impl Quorum {
     }
 
     /// Ensures that the disk has space for what the message brings. A full disk thus delays this member instead of stopping it.
-    fn make_room_for(&mut self, message: &eraftpb::Message) -> Result<(), StepError> {
-        let storage_full =
-            |error: io::Error| if is_full(&error) { StepError::StorageFull } else { StepError::Io(error) };
+    fn make_room_for(&mut self, message: &eraftpb::Message) -> Result<(), RaftMessageError> {
+        let storage_full = |error: io::Error| {
+            if is_full(&error) { RaftMessageError::StorageFull } else { RaftMessageError::Io(error) }
+        };
         let snapshot_bytes = message.get_snapshot().data.len() as u64;
         if snapshot_bytes > 0 {
             // The state file is written beside the old one, and a new journal follows.
             let available = self.disk.available_bytes(&self.state_path).map_err(storage_full)?;
-            return if available > 2 * snapshot_bytes { Ok(()) } else { Err(StepError::StorageFull) };
+            return if available > 2 * snapshot_bytes { Ok(()) } else { Err(RaftMessageError::StorageFull) };
         }
         if message.entries.is_empty() {
             return Ok(());
@@ -350,7 +360,7 @@ impl Quorum {
         Ok(())
     }
 
-    /// Reports whether a message with a [snapshot](Message::is_snapshot) arrived at the member `to`. Before the report, the leader
+    /// Reports whether a message with a [snapshot](RaftMessage::is_snapshot) arrived at the member `to`. Before the report, the leader
     /// sends the receiver nothing else.
     pub fn report_snapshot(&mut self, to: MemberId, arrived: bool) {
         let status = if arrived { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
@@ -365,18 +375,18 @@ impl Quorum {
 
     /// Completes one turn: makes changes durable, applies committed batches, and returns these batches and the messages to send.
     /// After an error the member has stopped, and every further call fails.
-    pub fn ready(&mut self) -> Result<Progress, QuorumError> {
+    pub fn ready(&mut self) -> Result<ReadyOutput, QuorumError> {
         if self.failed {
             return Err(QuorumError::Stopped);
         }
-        let mut progress = Progress::default();
+        let mut progress = ReadyOutput::default();
         let result = self.run(&mut progress);
         // The engine may now count on data that the disk lacks, so the member must not answer again.
         self.failed = result.is_err();
         result.map(|()| progress)
     }
 
-    fn run(&mut self, progress: &mut Progress) -> Result<(), QuorumError> {
+    fn run(&mut self, progress: &mut ReadyOutput) -> Result<(), QuorumError> {
         // Applying entries can make more work, such as the second entry of a joint consensus.
         while self.engine.has_ready() || self.finish_exchange() {
             self.turn(progress)?;
@@ -388,7 +398,7 @@ impl Quorum {
         Ok(())
     }
 
-    fn turn(&mut self, progress: &mut Progress) -> Result<(), QuorumError> {
+    fn turn(&mut self, progress: &mut ReadyOutput) -> Result<(), QuorumError> {
         let mut ready = self.engine.ready();
         // Terms, votes and entries are durable before any message mentions them (Raft, figure 2).
         progress.installed_snapshot |= self.persist(&ready)?;
@@ -493,7 +503,7 @@ impl Quorum {
         self.journal.restart(&first)
     }
 
-    fn apply(&mut self, entry: &Entry) -> Result<Option<Committed>, QuorumError> {
+    fn apply(&mut self, entry: &Entry) -> Result<Option<CommittedBatch>, QuorumError> {
         let committed = match entry.entry_type {
             EntryType::EntryNormal if entry.data.is_empty() => None, // A new leader's first entry.
             EntryType::EntryNormal => Some(self.apply_batch(entry)?),
@@ -506,7 +516,7 @@ impl Quorum {
         Ok(committed)
     }
 
-    fn apply_batch(&mut self, entry: &Entry) -> Result<Committed, QuorumError> {
+    fn apply_batch(&mut self, entry: &Entry) -> Result<CommittedBatch, QuorumError> {
         let batch = Batch::decode(&entry.data)?;
         // A batch that was decided from an outdated image doesn't count. All members skip it alike.
         let next = self.applied().image.after(&batch)?;
@@ -517,7 +527,7 @@ impl Quorum {
             store.applied.image = Arc::new(next);
             store.applied.removed.note(&batch.records);
         }
-        Ok(Committed { end, applied, records: batch.records })
+        Ok(CommittedBatch { end, applied, records: batch.records })
     }
 
     fn apply_change(&mut self, entry: &Entry) -> Result<(), QuorumError> {
@@ -544,7 +554,7 @@ impl Quorum {
         Ok(())
     }
 
-    fn send(&self, progress: &mut Progress, messages: Vec<eraftpb::Message>) {
+    fn send(&self, progress: &mut ReadyOutput, messages: Vec<eraftpb::Message>) {
         for inner in messages {
             // The engine can't be kept from campaigning, so its requests for votes are dropped instead.
             if matches!(inner.msg_type, MessageType::MsgRequestPreVote | MessageType::MsgRequestVote)
@@ -556,7 +566,7 @@ impl Quorum {
             let receiver = member.or_else(|| self.senders.get(&inner.to));
             // A member that was removed meanwhile needs no message.
             if let Some(receiver) = receiver.map(Arc::clone) {
-                progress.messages.push(Message { sender: Arc::clone(&self.member), receiver, inner });
+                progress.messages.push(RaftMessage { sender: Arc::clone(&self.member), receiver, inner });
             }
         }
     }

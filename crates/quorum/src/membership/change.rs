@@ -10,7 +10,7 @@ use super::member::MemberId;
 
 /// A change of the members of the quorum. Only one change can be in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+pub enum MembershipChange {
     /// Adds a member that replicates the metadata log but does not vote.
     AddLearner(Voter),
     /// Adds a member that votes, or lets a learner vote.
@@ -24,14 +24,15 @@ pub enum Change {
     Update(Voter),
 }
 
-impl Change {
+impl MembershipChange {
     /// Returns the identity of the member that the change adds, removes or updates.
     pub fn member(&self) -> MemberId {
         match self {
-            Change::AddLearner(member) | Change::AddVoter(member) | Change::Demote(member) | Change::Update(member) => {
-                member.into()
-            }
-            Change::Remove(member) => *member,
+            MembershipChange::AddLearner(member)
+            | MembershipChange::AddVoter(member)
+            | MembershipChange::Demote(member)
+            | MembershipChange::Update(member) => member.into(),
+            MembershipChange::Remove(member) => *member,
         }
     }
 
@@ -39,13 +40,13 @@ impl Change {
     /// takes an update as an addition in the present role, which changes nothing in its own view.
     pub(crate) fn to_engine(&self, votes: bool) -> ConfChangeV2 {
         let (change_type, member) = match self {
-            Change::Update(member) if votes => (ConfChangeType::AddNode, Some(member)),
+            MembershipChange::Update(member) if votes => (ConfChangeType::AddNode, Some(member)),
             // The engine demotes a voter that is added as a learner.
-            Change::AddLearner(member) | Change::Demote(member) | Change::Update(member) => {
-                (ConfChangeType::AddLearnerNode, Some(member))
-            }
-            Change::AddVoter(member) => (ConfChangeType::AddNode, Some(member)),
-            Change::Remove(_) => (ConfChangeType::RemoveNode, None),
+            MembershipChange::AddLearner(member)
+            | MembershipChange::Demote(member)
+            | MembershipChange::Update(member) => (ConfChangeType::AddLearnerNode, Some(member)),
+            MembershipChange::AddVoter(member) => (ConfChangeType::AddNode, Some(member)),
+            MembershipChange::Remove(_) => (ConfChangeType::RemoveNode, None),
         };
         engine_change(vec![single(change_type, self.member())], member)
     }

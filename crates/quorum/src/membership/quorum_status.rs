@@ -7,7 +7,7 @@ use super::member::MemberId;
 
 /// The leader, the members and the progress of the quorum, as one member knows them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Status {
+pub struct QuorumStatus {
     /// The node id of the quorum's leader; `None` if unknown.
     pub leader: Option<BrokerId>,
     /// The number of the current leadership, which is Kafka's leader epoch.
@@ -15,16 +15,16 @@ pub struct Status {
     /// The end offset of the committed batches, as far as this member knows.
     pub high_watermark: Offset,
     /// The members that vote.
-    pub voters: Vec<Replica>,
+    pub voters: Vec<QuorumReplica>,
     /// The members that replicate the log but don't vote.
-    pub learners: Vec<Replica>,
+    pub learners: Vec<QuorumReplica>,
     /// The age of this member's knowledge, and its contact with the others.
-    pub standing: Standing,
+    pub standing: MemberSyncState,
 }
 
 /// The age of one member's knowledge, and its contact with the others. Indexes count entries of the Raft log.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct MemberSyncState {
     /// The index of the last entry that the member has applied.
     pub applied: u64,
     /// The index of the last entry that the member has stored.
@@ -45,7 +45,7 @@ pub struct Standing {
 
 /// The copy of the metadata log on one member of the quorum.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Replica {
+pub struct QuorumReplica {
     /// The member that stores the copy, with its endpoints.
     pub member: Voter,
     /// The end offset of the committed batches in the copy. `None` if unknown: only the leader knows the progress of the others,

@@ -14,7 +14,7 @@ use record::planted::{self, Bug};
 
 use super::member;
 use super::member::{MemberId, is_same_place};
-use super::quorum_status::{Replica, Standing, Status};
+use super::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
 
 /// The members of the quorum, as one node knows them.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -30,12 +30,12 @@ pub struct Roster {
     /// The members that replicate the log but don't vote.
     pub learners: Vec<Voter>,
     /// The age of the node's knowledge, and its contact with the others.
-    pub standing: Standing,
+    pub standing: MemberSyncState,
 }
 
 /// The conclusion of a node from the roster of another node of its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum RosterVerdict {
     /// Nothing keeps the node from going on. If it is behind, Raft brings it up to date.
     Current,
     /// The node could decide by a list of voters or a log that the cluster has left behind. It must join as a new
@@ -51,27 +51,27 @@ pub enum Verdict {
 
 impl Roster {
     /// Returns the roster of the running node `own`, whose quorum is in the state `status`.
-    pub fn of(status: &Status, own: Voter, first_directory: Uuid) -> Roster {
-        let members = |replicas: &[Replica]| replicas.iter().map(|replica| replica.member.clone()).collect();
+    pub fn of(status: &QuorumStatus, own: Voter, first_directory: Uuid) -> Roster {
+        let members = |replicas: &[QuorumReplica]| replicas.iter().map(|replica| replica.member.clone()).collect();
         let (voters, learners) = (members(&status.voters), members(&status.learners));
         Roster { own, first_directory, has_vacated: false, voters, learners, standing: status.standing.clone() }
     }
 
     /// Returns what the node with this roster must conclude from `theirs`.
-    pub fn judge(&self, theirs: &Roster) -> Verdict {
+    pub fn judge(&self, theirs: &Roster) -> RosterVerdict {
         if planted::is(Bug::OwnVotersAreTrusted) || planted::is(Bug::CopiesAreTaken) {
-            return Verdict::Current;
+            return RosterVerdict::Current;
         }
         // The first directory id is compared, because a recovery gives one of the two another id in the quorum.
         if theirs.own.node == self.own.node && theirs.first_directory == self.first_directory {
-            return if self.is_copy_of(theirs) { Verdict::Copy } else { Verdict::Current };
+            return if self.is_copy_of(theirs) { RosterVerdict::Copy } else { RosterVerdict::Current };
         }
         let Some(listed) = theirs.member(self.id()) else {
             // A sole voter would elect itself, so it can't wait until the others have a leader.
             let is_replaced = self.votes_alone() && theirs.members().any(|member| member.node == self.own.node);
             let is_forgotten =
                 (theirs.standing.is_active || is_replaced) && !self.has_outlived(theirs) && self.is_left_behind(theirs);
-            return if is_forgotten { Verdict::Forgotten } else { Verdict::Current };
+            return if is_forgotten { RosterVerdict::Forgotten } else { RosterVerdict::Current };
         };
         // Only an active leader that is ahead of this node knows the addresses that count.
         let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;
@@ -79,11 +79,11 @@ impl Roster {
         let is_here = |moved: &Voter| MemberId::from(moved) == self.id() && is_same_place(moved, &self.own);
         let is_moving_here = theirs.standing.moved.iter().any(is_here);
         if self.is_outdated_by(theirs) {
-            Verdict::Outdated
+            RosterVerdict::Outdated
         } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
-            Verdict::Displaced
+            RosterVerdict::Displaced
         } else {
-            Verdict::Current
+            RosterVerdict::Current
         }
     }
 
@@ -176,9 +176,10 @@ impl Roster {
         has_older_voters || is_removed || is_recovered
     }
 
-    /// Encodes the roster for another node, without [`Standing::silent`].
+    /// Encodes the roster for another node, without [`MemberSyncState::silent`].
     pub fn encode(&self) -> Vec<u8> {
-        let Standing { applied, stored, voters_since, is_active, has_leader, is_settled, moved, .. } = &self.standing;
+        let MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, .. } =
+            &self.standing;
         let mut w = Writer::new();
         member::put_member(&mut w, &self.own);
         w.uuid(self.first_directory);
@@ -196,7 +197,8 @@ impl Roster {
         let (applied, stored, voters_since) = (r.u64()?, r.u64()?, r.u64()?);
         let (has_vacated, is_active, has_leader, is_settled) = (r.bool()?, r.bool()?, r.bool()?, r.bool()?);
         let silent = Vec::new();
-        let standing = Standing { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent };
+        let standing =
+            MemberSyncState { applied, stored, voters_since, is_active, has_leader, is_settled, moved, silent };
         Ok(Roster { own, first_directory, has_vacated, voters, learners, standing })
     }
 }

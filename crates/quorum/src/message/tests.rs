@@ -51,17 +51,17 @@ proptest! {
         inner.entries = entries.into();
         inner.snapshot = snapshot.into();
         inner.context = vec![1, 2, 3].into();
-        let message = Message { sender, receiver, inner };
+        let message = RaftMessage { sender, receiver, inner };
         let bytes = message.encode();
-        prop_assert_eq!(Message::decode(&bytes), Ok(message));
+        prop_assert_eq!(RaftMessage::decode(&bytes), Ok(message));
         for len in 0..bytes.len() {
-            prop_assert!(Message::decode(&bytes[..len]).is_err());
+            prop_assert!(RaftMessage::decode(&bytes[..len]).is_err());
         }
     }
 
     #[test]
     fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        let _ = Message::decode(&bytes);
+        let _ = RaftMessage::decode(&bytes);
     }
 }
 
@@ -69,8 +69,8 @@ proptest! {
 fn a_term_that_is_no_leader_epoch_is_refused() {
     let nobody = Arc::new(member(0, [0; 16], "", 0));
     let inner = eraftpb::Message { term: 1 << 31, msg_type: MessageType::MsgAppend, ..Default::default() };
-    let bytes = Message { sender: Arc::clone(&nobody), receiver: nobody, inner }.encode();
-    assert_eq!(Message::decode(&bytes), Err(DecodeError::IntegerTooLarge));
+    let bytes = RaftMessage { sender: Arc::clone(&nobody), receiver: nobody, inner }.encode();
+    assert_eq!(RaftMessage::decode(&bytes), Err(DecodeError::IntegerTooLarge));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn peers_cannot_send_what_only_a_node_tells_itself() {
     for local in [MessageType::MsgHup, MessageType::MsgBeat, MessageType::MsgPropose, MessageType::MsgSnapStatus] {
         let inner = eraftpb::Message { msg_type: local, ..Default::default() };
         let nobody = Arc::new(member(0, [0; 16], "", 0));
-        let bytes = Message { sender: Arc::clone(&nobody), receiver: nobody, inner }.encode();
-        assert_eq!(Message::decode(&bytes), Err(DecodeError::InvalidFlag(local as u8)));
+        let bytes = RaftMessage { sender: Arc::clone(&nobody), receiver: nobody, inner }.encode();
+        assert_eq!(RaftMessage::decode(&bytes), Err(DecodeError::InvalidFlag(local as u8)));
     }
 }

@@ -22,7 +22,7 @@ const TERM_STEP: u64 = 1_000_000;
 
 /// The result of the recovery of a quorum by [`recover`].
 #[derive(Debug, Clone, PartialEq)]
-pub struct Recovered {
+pub struct QuorumRecoveryResult {
     /// The id of the node that is the only voter now.
     pub node: BrokerId,
     /// The end of the metadata log on that node.
@@ -40,7 +40,7 @@ pub struct Recovered {
 ///
 /// The member gets the new directory id `directory`, so that it ignores messages of the old quorum if a part of that returns. The
 /// node must be stopped. One write replaces the state, so a crash leaves the old or the new quorum.
-pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, RecoverError> {
+pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<QuorumRecoveryResult, RecoverError> {
     let files = QuorumFiles::new(disk, dir);
     let PersistedState { identity, mut applied, hard_state, entries } = files.read()?;
     let before = applied.position.index;
@@ -71,7 +71,7 @@ pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<Recovered, Re
     let applied = sole_voter(&member, position, image, applied.removed);
     // The journal stays. The next start drops its entries, and raises its term to that of the state.
     state_file::write(disk, &files.state, (&member).into(), &applied).map_err(OpenError::Quorum)?;
-    Ok(Recovered { node: identity.node, end, cluster, lost, unconfirmed })
+    Ok(QuorumRecoveryResult { node: identity.node, end, cluster, lost, unconfirmed })
 }
 
 /// Returns the metadata with the corrections for decisions that only the lost members knew, made in `epoch`.

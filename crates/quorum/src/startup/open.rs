@@ -45,7 +45,7 @@ pub struct Options {
     /// The listeners at which other members of the quorum reach this node.
     pub endpoints: Vec<VoterEndpoint>,
     /// The state that the node begins with if its directory is empty: a new cluster, or an existing one.
-    pub start: Start,
+    pub start: StartMode,
     /// The length in bytes above which the journal should be shortened ([`Quorum::is_compaction_due`]).
     pub compact_after_bytes: u64,
     /// The node ids of the voters that the operator has named (`controller.quorum.voters`).
@@ -55,13 +55,13 @@ pub struct Options {
 impl Options {
     /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8 MiB.
     pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> Options {
-        Options { node, endpoints, start: Start::Bootstrap, compact_after_bytes: 8 << 20, named_voters: Vec::new() }
+        Options { node, endpoints, start: StartMode::Bootstrap, compact_after_bytes: 8 << 20, named_voters: Vec::new() }
     }
 }
 
 /// The state that a node begins with if its directory is empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Start {
+pub enum StartMode {
     /// Creates a new cluster with this node as its only voter.
     Bootstrap,
     /// Joins an existing cluster, whose leader sends all metadata to this node.
@@ -183,8 +183,8 @@ impl QuorumFiles<'_> {
         }
         let member = member(options, new_id());
         let applied = match options.start {
-            Start::Bootstrap => first_state(&member, new_id()),
-            Start::Join => AppliedState::nothing(),
+            StartMode::Bootstrap => first_state(&member, new_id()),
+            StartMode::Join => AppliedState::nothing(),
         };
         Ok(self.write(&member, HardState::default(), &applied)?)
     }

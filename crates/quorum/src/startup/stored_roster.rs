@@ -11,7 +11,7 @@ use record::Uuid;
 use super::open;
 use super::open::{Options, QuorumFiles};
 use crate::membership::change;
-use crate::membership::quorum_status::Standing;
+use crate::membership::quorum_status::MemberSyncState;
 use crate::membership::roster::Roster;
 use crate::storage::state_file;
 
@@ -40,7 +40,12 @@ impl Roster {
             has_vacated: false,
             voters: applied.voters().map(|voter| Voter::clone(voter)).collect(),
             learners: applied.learners().map(|learner| Voter::clone(learner)).collect(),
-            standing: Standing { applied: hard_state.commit, stored, voters_since, ..Standing::default() },
+            standing: MemberSyncState {
+                applied: hard_state.commit,
+                stored,
+                voters_since,
+                ..MemberSyncState::default()
+            },
         })
     }
 }

@@ -12,7 +12,7 @@
 
 use std::path::Path;
 
-use host::{Disk, Open};
+use host::{Disk, OpenMode};
 use metadata::codec::{DecodeError, Reader, Writer};
 use metadata::{Image, LogEnd, format1};
 use raft::eraftpb::{ConfState, EntryType, HardState};
@@ -137,7 +137,7 @@ impl Format1Snapshot<'_> {
 pub(crate) fn release_reserve(disk: &Disk, dir: &Path) -> Result<(), QuorumError> {
     let path = dir.join(LOG);
     let release = || {
-        let log = disk.open(&path, Open::ReadWrite)?;
+        let log = disk.open(&path, OpenMode::ReadWrite)?;
         // Setting the present length frees the blocks after the end, and changes no byte.
         log.set_len(log.len()?)
     };

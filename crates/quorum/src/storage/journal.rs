@@ -23,7 +23,7 @@ mod frame;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use host::{Disk, File, Open};
+use host::{Disk, File, OpenMode};
 use metadata::codec::{DecodeError, Reader, Writer};
 use raft::eraftpb::{Entry, HardState};
 
@@ -52,7 +52,7 @@ impl Journal {
         // The file is replaced as a whole, so a crash leaves the old or the new journal.
         let len = write(disk, path, first)?;
         let file =
-            disk.open(path, Open::ReadWrite).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
+            disk.open(path, OpenMode::ReadWrite).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
         let (disk, path, commit) = (disk.clone(), path.to_owned(), first.commit());
         let mut journal = Journal { disk, path, file, len, allocated: len, next_sequence: 1, commit };
         // Without reserved space the journal works until the disk is full.
@@ -80,7 +80,7 @@ impl Journal {
         // Only whole frames are written again. They keep their bytes, so a crash in between damages nothing.
         let payloads = frame::scan(&bytes).map_err(io::Error::other)?;
         let whole = frame::total_len(&payloads);
-        let file = disk.open(path, Open::ReadWrite)?;
+        let file = disk.open(path, OpenMode::ReadWrite)?;
         file.write_all_at(&bytes[..whole], 0)?;
         file.sync_data()?;
         let (len, next_sequence) = (whole as u64, payloads.len() as u64);

@@ -4,7 +4,7 @@ use metadata::Voter;
 
 use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
-use crate::{Change, Roster, StepError, Verdict};
+use crate::{MembershipChange, RaftMessageError, Roster, RosterVerdict};
 
 fn roster(quorum: &Quorum) -> Roster {
     Roster::of(&quorum.status(), quorum.member(), quorum.member().directory)
@@ -25,7 +25,7 @@ impl SimulatedNetwork {
             for (from, to) in pairs.iter().flat_map(|&(one, other)| [(one, other), (other, one)]) {
                 let theirs = Roster { has_vacated, ..roster(&self.nodes[&from]) };
                 let theirs = Roster::decode(&theirs.encode()).unwrap();
-                assert_eq!(roster(&self.nodes[&to]).judge(&theirs), Verdict::Current);
+                assert_eq!(roster(&self.nodes[&to]).judge(&theirs), RosterVerdict::Current);
                 self.node(to).meet(&theirs);
             }
             self.tick(1);
@@ -48,26 +48,26 @@ fn a_member_moves_when_the_holder_of_its_address_is_silent_and_that_never_return
         network.tick(1);
     }
     assert_eq!(network.nodes[&1].status().standing.moved, [], "the original runs");
-    assert_eq!(roster(&copy).judge(&roster(&network.nodes[&3])), Verdict::Copy);
-    assert_eq!(roster(&network.nodes[&3]).judge(&roster(&copy)), Verdict::Current);
+    assert_eq!(roster(&copy).judge(&roster(&network.nodes[&3])), RosterVerdict::Copy);
+    assert_eq!(roster(&network.nodes[&3]).judge(&roster(&copy)), RosterVerdict::Current);
 
     original = network.nodes.insert(3, copy).unwrap();
     network.introduce(&[(3, 1)], false, 25);
     let moved = network.nodes[&1].status().standing.moved;
     assert_eq!(moved, [network.nodes[&3].member()]);
-    network.change(&Change::Update(moved[0].clone()));
+    network.change(&MembershipChange::Update(moved[0].clone()));
     network.tick(3);
     assert!(network.nodes[&3].status().standing.is_settled);
 
     network.nodes.remove(&3);
-    assert_eq!(roster(&original).judge(&roster(&network.nodes[&1])), Verdict::Displaced);
+    assert_eq!(roster(&original).judge(&roster(&network.nodes[&1])), RosterVerdict::Displaced);
     network.nodes.remove(&1);
     network.tick(60);
     network.node(2).meet(&Roster { has_vacated: true, ..roster(&original) });
     original.campaign().unwrap();
     let mut asked = original.ready().unwrap().messages;
     asked.retain(|message| message.to().node.0 == 2);
-    assert!(matches!(network.node(2).step(asked.remove(0)), Err(StepError::OtherAddress(_))));
+    assert!(matches!(network.node(2).step(asked.remove(0)), Err(RaftMessageError::OtherAddress(_))));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_voter_that_missed_a_move_learns_it_from_the_moved_one() {
     network.restart(3);
     network.introduce(&[(3, 1)], true, 25);
     network.silent.insert(2);
-    network.change(&Change::Update(network.nodes[&3].member()));
+    network.change(&MembershipChange::Update(network.nodes[&3].member()));
     network.tick(2);
     assert_ne!(port(&network.nodes[&2].voters()[2]), port(&network.nodes[&3].member()));
     network.nodes.remove(&1);
@@ -156,7 +156,7 @@ fn restored_voters_do_not_elect_each_other_by_an_old_list() {
     let current = roster(&network.nodes[&4]);
     network.silent.extend([1, 4, 5]);
     for (node, disk) in backups {
-        network.nodes.insert(node, open_with(&disk, &options(node, Start::Join), 99).unwrap());
+        network.nodes.insert(node, open_with(&disk, &options(node, StartMode::Join), 99).unwrap());
         network.disks.insert(node, disk);
         network.node(node).meet(&current);
     }
@@ -172,7 +172,7 @@ fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() 
     let current = roster(&network.nodes[&1]);
     network.silent.extend([1]);
     for (node, disk) in backups {
-        network.nodes.insert(node, open_with(&disk, &options(node, Start::Join), 99).unwrap());
+        network.nodes.insert(node, open_with(&disk, &options(node, StartMode::Join), 99).unwrap());
         network.disks.insert(node, disk);
         network.node(node).meet(&current);
     }
@@ -190,15 +190,15 @@ fn a_sole_voter_takes_nothing_from_another_leader() {
     let backup = network.disks[&1].fork_after_process_crash();
     for node in [2, 3] {
         network.join(node);
-        network.change(&Change::AddVoter(network.nodes[&node].member()));
+        network.change(&MembershipChange::AddVoter(network.nodes[&node].member()));
     }
     network.nodes.remove(&1);
     network.tick(100);
-    let mut restored = open_with(&backup, &options(1, Start::Join), 99).unwrap();
+    let mut restored = open_with(&backup, &options(1, StartMode::Join), 99).unwrap();
     let leader = network.leader();
     network.node(leader).send_heartbeats();
     let mut sent = network.node(leader).ready().unwrap().messages;
     sent.retain(|message| message.to().node.0 == 1);
-    assert!(matches!(restored.step(sent.remove(0)), Err(StepError::NoVoter(_))));
-    assert_eq!(roster(&restored).judge(&roster(&network.nodes[&leader])), Verdict::Outdated);
+    assert!(matches!(restored.step(sent.remove(0)), Err(RaftMessageError::NoVoter(_))));
+    assert_eq!(roster(&restored).judge(&roster(&network.nodes[&leader])), RosterVerdict::Outdated);
 }

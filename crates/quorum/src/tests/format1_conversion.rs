@@ -4,8 +4,8 @@
 //! The directories in `golden/format1` were written by the code of the last release with data format 1: one has all entries in its
 //! log, the other had been compacted before.
 
-use host::Open;
-use host::sim::{Failure, Fault, OpKind};
+use host::OpenMode;
+use host::sim::{Fault, InjectedFailure, OpKind};
 use metadata::Image;
 use metadata::codec::{DecodeError, Reader};
 use metadata::format1::{self, ConvertError};
@@ -126,8 +126,8 @@ fn a_failed_conversion_leaves_the_old_files() {
     for kind in [OpKind::Open, OpKind::Write, OpKind::Sync, OpKind::Rename] {
         for failing in 0..3 {
             let sim = GOLDEN[0].disk();
-            sim.inject(Fault::next(kind, Failure::NoSpace).after(failing));
-            if open_with(&sim, &options(1, Start::Bootstrap), 100).is_err() {
+            sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(failing));
+            if open_with(&sim, &options(1, StartMode::Bootstrap), 100).is_err() {
                 assert!(read(&sim, "snapshot") == GOLDEN[0].snapshot && read(&sim, "log") == GOLDEN[0].log);
             }
             check(&open(&sim), "after a failure");
@@ -140,7 +140,7 @@ fn a_directory_on_a_full_disk_is_converted_in_the_reserve_of_its_log() {
     const RESERVE: u64 = 1 << 20;
     for golden in &GOLDEN {
         let sim = golden.disk();
-        let log = Disk::sim(sim.clone()).open(&Path::new(DIR).join("log"), Open::ReadWrite).unwrap();
+        let log = Disk::sim(sim.clone()).open(&Path::new(DIR).join("log"), OpenMode::ReadWrite).unwrap();
         log.allocate_ahead(golden.log.len() as u64, RESERVE).unwrap();
         sim.set_capacity((golden.log.len() + golden.snapshot.len()) as u64 + RESERVE);
         let mut quorum = open(&sim);
@@ -186,7 +186,7 @@ fn refuses(snapshot: &[u8]) -> bool {
 #[test]
 fn damaged_or_foreign_files_are_refused_and_kept() {
     let whole = GOLDEN[0].disk();
-    let error = open_with(&whole, &options(2, Start::Bootstrap), 100).err().unwrap();
+    let error = open_with(&whole, &options(2, StartMode::Bootstrap), 100).err().unwrap();
     assert!(matches!(error, OpenError::WrongNode { given: BrokerId(2), found: BrokerId(1), .. }), "{error}");
     for (name, position) in [("snapshot", 30), ("log", 30)] {
         let sim = whole.fork_after_process_crash();
@@ -194,12 +194,12 @@ fn damaged_or_foreign_files_are_refused_and_kept() {
         let mut bytes = read(&sim, name);
         bytes[position] ^= 1;
         disk.write_atomic(&path, &bytes).unwrap();
-        let error = open_with(&sim, &options(1, Start::Bootstrap), 100).err().unwrap();
+        let error = open_with(&sim, &options(1, StartMode::Bootstrap), 100).err().unwrap();
         assert!(matches!(error, OpenError::Damaged { .. }), "{name}: {error}");
         assert_eq!(read(&sim, name), bytes);
         disk.remove_file(&path).unwrap();
         assert!(
-            matches!(open_with(&sim, &options(1, Start::Bootstrap), 100), Err(OpenError::Damaged { .. })),
+            matches!(open_with(&sim, &options(1, StartMode::Bootstrap), 100), Err(OpenError::Damaged { .. })),
             "no {name}"
         );
     }

@@ -2,9 +2,9 @@
 
 use super::simulated_network::SimulatedNetwork;
 use super::*;
-use crate::{Change, RecoverError, StepError, begin_anew, recover};
+use crate::{MembershipChange, RaftMessageError, RecoverError, begin_anew, recover};
 
-fn recover_node(sim: &SimDisk) -> Result<crate::Recovered, RecoverError> {
+fn recover_node(sim: &SimDisk) -> Result<crate::QuorumRecoveryResult, RecoverError> {
     recover(&Disk::sim(sim.clone()), Path::new(DIR), id(7_777))
 }
 
@@ -29,14 +29,14 @@ fn the_last_member_continues_with_everything_in_its_log() {
     assert!(recovered.unconfirmed >= 1);
     for crashed in disk.crash_points() {
         for subset in crashed.subsets(4) {
-            let quorum = open_with(&crashed.power_failure(subset), &options(2, Start::Join), 100).unwrap();
+            let quorum = open_with(&crashed.power_failure(subset), &options(2, StartMode::Join), 100).unwrap();
             let is_recovered = quorum.member().directory == id(7_777);
             assert_eq!(quorum.is_leader(), is_recovered);
             assert!(!is_recovered || level_of(&quorum) == 2);
         }
     }
     let before = network.nodes[&2].epoch();
-    let mut quorum = open_with(&disk, &options(2, Start::Join), 100).unwrap();
+    let mut quorum = open_with(&disk, &options(2, StartMode::Join), 100).unwrap();
     assert!(quorum.is_leader() && quorum.epoch() > before);
     assert_eq!(
         quorum.voters().iter().map(|voter| (voter.node, voter.directory)).collect::<Vec<_>>(),
@@ -49,7 +49,7 @@ fn the_last_member_continues_with_everything_in_its_log() {
     network.node(1).tick();
     let messages = network.node(1).ready().unwrap().messages;
     let message = messages.into_iter().find(|message| message.to().node == BrokerId(2)).unwrap();
-    assert!(matches!(quorum.step(message), Err(StepError::NotForMe(_))));
+    assert!(matches!(quorum.step(message), Err(RaftMessageError::NotForMe(_))));
     assert_eq!(level_of(&quorum), 3);
 }
 
@@ -69,18 +69,18 @@ fn a_node_that_the_recovered_quorum_forgot_begins_anew() {
     for crashed in left.crash_points() {
         for subset in crashed.subsets(4) {
             let disk = crashed.power_failure(subset);
-            drop(open_with(&disk, &options(3, Start::Join), 100).unwrap());
+            drop(open_with(&disk, &options(3, StartMode::Join), 100).unwrap());
             begin(&disk);
-            let quorum = open_with(&disk, &options(3, Start::Join), 100).unwrap();
+            let quorum = open_with(&disk, &options(3, StartMode::Join), 100).unwrap();
             assert_eq!((quorum.member().directory, level_of(&quorum)), (id(8_888), 0));
         }
     }
 
     let mut network = SimulatedNetwork::new();
     network.nodes.clear();
-    network.start(2, Start::Join, recovered);
-    network.start(3, Start::Join, left);
-    network.change(&Change::AddLearner(network.nodes[&3].member()));
+    network.start(2, StartMode::Join, recovered);
+    network.start(3, StartMode::Join, left);
+    network.change(&MembershipChange::AddLearner(network.nodes[&3].member()));
     network.tick(3);
     assert_eq!(level_of(&network.nodes[&3]), 1);
 }
@@ -91,7 +91,7 @@ fn a_quorum_that_lost_nobody_is_left_alone() {
     commit(&mut open(&sim), 1);
     assert!(matches!(recover_node(&sim), Err(RecoverError::SoleVoter(BrokerId(1)))));
     let joining = disk();
-    drop(open_with(&joining, &options(2, Start::Join), 100).unwrap());
+    drop(open_with(&joining, &options(2, StartMode::Join), 100).unwrap());
     assert!(matches!(recover_node(&joining), Err(RecoverError::NoMetadata)));
     assert!(matches!(recover_node(&disk()), Err(RecoverError::Open(OpenError::Damaged { .. }))));
     assert_eq!(level_of(&open(&sim)), 1);
@@ -109,7 +109,7 @@ fn a_member_that_got_an_older_copy_of_its_directory_catches_up() {
             network.node(1).compact().unwrap();
         }
         network.nodes.remove(&node);
-        network.start(node, Start::Join, old);
+        network.start(node, StartMode::Join, old);
         network.tick(3);
         assert_eq!((network.leader(), level_of(network.node(node))), (1, 4), "node {node}, {is_compacted}");
         network.commit(5);

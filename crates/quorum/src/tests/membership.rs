@@ -5,7 +5,7 @@ use record::Offset;
 
 use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
-use crate::{Change, ChangeError, MemberId, StepError};
+use crate::{ChangeError, MemberId, MembershipChange, RaftMessageError};
 
 #[test]
 fn all_members_learn_the_endpoints_of_the_others() {
@@ -28,11 +28,11 @@ fn a_member_with_new_endpoints_updates_them() {
         network.restart(node);
         network.tick(3);
         let (before, after) = (network.nodes[&1].status(), network.nodes[&node].member());
-        network.change(&Change::Update(after.clone()));
+        network.change(&MembershipChange::Update(after.clone()));
         network.tick(1);
         for quorum in network.nodes.values() {
             let (status, roles) =
-                (quorum.status(), |status: &crate::Status| (status.voters.len(), status.learners.len()));
+                (quorum.status(), |status: &crate::QuorumStatus| (status.voters.len(), status.learners.len()));
             assert_eq!(roles(&status), roles(&before), "an update changes no role");
             let member = status.voters.iter().chain(&status.learners).find(|replica| replica.member.node.0 == node);
             assert_eq!(port(&member.unwrap().member), port(&after));
@@ -49,7 +49,7 @@ fn a_node_that_lost_its_directory_returns_as_a_new_member() {
     network.commit(1);
     let lost = network.id(3);
     network.nodes.remove(&3);
-    network.start(3, Start::Join, disk());
+    network.start(3, StartMode::Join, disk());
     let (new, voters) = (network.nodes[&3].member(), network.voters(1));
     assert_ne!(MemberId::from(&new), lost);
 
@@ -57,18 +57,18 @@ fn a_node_that_lost_its_directory_returns_as_a_new_member() {
     network.commit(2);
     assert_eq!(level_of(&network.nodes[&3]), 0);
     let mut message =
-        crate::Message { inner: Default::default(), sender: new.clone().into(), receiver: new.clone().into() };
+        crate::RaftMessage { inner: Default::default(), sender: new.clone().into(), receiver: new.clone().into() };
     message.inner.to = lost.number();
-    assert!(matches!(network.node(3).step(message), Err(StepError::NotForMe(_))));
+    assert!(matches!(network.node(3).step(message), Err(RaftMessageError::NotForMe(_))));
 
     // The new member catches up before it takes the vote of the old one.
-    network.change(&Change::AddLearner(new.clone()));
+    network.change(&MembershipChange::AddLearner(new.clone()));
     assert_eq!(level_of(&network.nodes[&3]), 2);
-    let refused = network.node(1).change(&Change::AddVoter(new.clone()));
+    let refused = network.node(1).change(&MembershipChange::AddVoter(new.clone()));
     assert!(matches!(refused, Err(ChangeError::NodeVotes(member)) if member == lost));
-    network.change(&Change::Remove(lost));
+    network.change(&MembershipChange::Remove(lost));
     assert_eq!(network.voters(1), [1, 2]);
-    network.change(&Change::AddVoter(new));
+    network.change(&MembershipChange::AddVoter(new));
     assert_eq!(network.voters(1), voters);
 
     // The new member counts: it forms a majority with node 1.
@@ -85,8 +85,8 @@ fn a_new_voter_counts_after_a_restart_of_all() {
     network.nodes.remove(&1);
     for node in [2, 3] {
         network.nodes.remove(&node);
-        let disk = network.disks[&node].power_failure(host::sim::Subset::None);
-        network.start(node, Start::Join, disk);
+        let disk = network.disks[&node].power_failure(host::sim::SurvivingChanges::None);
+        network.start(node, StartMode::Join, disk);
     }
     network.tick(60);
     network.commit(1);
@@ -98,7 +98,7 @@ fn a_follower_restarts_with_all_but_its_last_batch_in_force() {
     let mut network = SimulatedNetwork::of_three();
     (1..=3).for_each(|number| network.commit(number));
     let disk = network.disks[&2].fork_after_process_crash();
-    assert_eq!(level_of(&open_with(&disk, &options(2, Start::Join), 100).unwrap()), 2);
+    assert_eq!(level_of(&open_with(&disk, &options(2, StartMode::Join), 100).unwrap()), 2);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_sole_voter_with_new_endpoints_leads_at_once_after_each_restart() {
     for number in 1..4 {
         network.restart(1);
         assert!(network.nodes[&1].is_leader(), "start {number}");
-        network.change(&Change::Update(network.nodes[&1].member()));
+        network.change(&MembershipChange::Update(network.nodes[&1].member()));
         network.commit(number);
     }
 }
@@ -119,7 +119,7 @@ fn the_founder_never_leads_alone_after_others_joined() {
     // The state file of node 1 still names node 1 alone. All changes since are in the journal.
     let disk = network.disks[&1].fork_after_process_crash();
     disk.forget_history();
-    let options = options(1, Start::Join);
+    let options = options(1, StartMode::Join);
     drop(open_with(&disk, &options, 100).unwrap());
     for crashed in disk.crash_points() {
         for subset in crashed.subsets(4) {
@@ -141,13 +141,20 @@ fn changes_that_make_no_sense_are_refused() {
     let stranger = MemberId { node: BrokerId(2), directory: id(9_999) };
     let unknown = metadata::Voter { directory: stranger.directory, ..second.clone() };
     let refuse = |network: &mut SimulatedNetwork, change| network.node(1).change(&change).unwrap_err();
-    assert!(matches!(refuse(&mut network, Change::Remove(stranger)), ChangeError::UnknownMember(id) if id == stranger));
-    assert!(matches!(refuse(&mut network, Change::Update(unknown)), ChangeError::UnknownMember(id) if id == stranger));
-    assert!(matches!(refuse(&mut network, Change::Remove((&leader).into())), ChangeError::LeaderLeaves(BrokerId(1))));
-    assert!(matches!(refuse(&mut network, Change::AddLearner(second.clone())), ChangeError::NodeVotes(_)));
-    assert!(matches!(network.node(2).change(&Change::Update(second.clone())), Err(ChangeError::NotLeader)));
-    network.node(1).change(&Change::Update(second.clone())).unwrap();
-    assert!(matches!(refuse(&mut network, Change::Update(second)), ChangeError::InProgress));
+    assert!(
+        matches!(refuse(&mut network, MembershipChange::Remove(stranger)), ChangeError::UnknownMember(id) if id == stranger)
+    );
+    assert!(
+        matches!(refuse(&mut network, MembershipChange::Update(unknown)), ChangeError::UnknownMember(id) if id == stranger)
+    );
+    assert!(matches!(
+        refuse(&mut network, MembershipChange::Remove((&leader).into())),
+        ChangeError::LeaderLeaves(BrokerId(1))
+    ));
+    assert!(matches!(refuse(&mut network, MembershipChange::AddLearner(second.clone())), ChangeError::NodeVotes(_)));
+    assert!(matches!(network.node(2).change(&MembershipChange::Update(second.clone())), Err(ChangeError::NotLeader)));
+    network.node(1).change(&MembershipChange::Update(second.clone())).unwrap();
+    assert!(matches!(refuse(&mut network, MembershipChange::Update(second)), ChangeError::InProgress));
     network.settle();
     network.commit(1);
 }
@@ -175,9 +182,9 @@ fn a_full_disk_delays_a_follower_and_does_not_stop_it() {
 
     // A new member on a full disk waits for its snapshot.
     network.node(1).compact().unwrap();
-    network.start(4, Start::Join, disk());
+    network.start(4, StartMode::Join, disk());
     network.disks[&4].set_capacity(1);
-    network.change(&Change::AddLearner(network.nodes[&4].member()));
+    network.change(&MembershipChange::AddLearner(network.nodes[&4].member()));
     assert!(network.nodes[&4].image().topics().is_empty());
     network.disks[&4].set_capacity(1 << 30);
     network.tick(5);

@@ -2,7 +2,7 @@
 
 use super::simulated_network::SimulatedNetwork;
 use super::*;
-use crate::{Change, ChangeError, ProposeError};
+use crate::{ChangeError, MembershipChange, ProposeError};
 
 #[test]
 fn three_nodes_agree() {
@@ -46,8 +46,8 @@ fn compaction_keeps_what_is_acknowledged_but_not_committed() {
     network.node(2).compact().unwrap();
     assert_eq!(level_of(&network.nodes[&2]), 1);
     network.nodes.remove(&2);
-    let disk = network.disks[&2].power_failure(host::sim::Subset::None);
-    network.start(2, Start::Join, disk);
+    let disk = network.disks[&2].power_failure(host::sim::SurvivingChanges::None);
+    network.start(2, StartMode::Join, disk);
     assert_eq!(network.nodes[&2].engine.raft.raft_log.last_index(), proposed);
     network.cut.clear();
     network.tick(3);
@@ -85,12 +85,12 @@ fn trap_2_a_snapshot_names_the_node_that_it_is_for() {
 fn trap_3_a_leader_is_not_removed_before_it_hands_over() {
     let mut network = SimulatedNetwork::of_three();
     let first = network.id(1);
-    let refused = network.node(1).change(&Change::Remove(first));
+    let refused = network.node(1).change(&MembershipChange::Remove(first));
     assert!(matches!(refused, Err(ChangeError::LeaderLeaves(BrokerId(1)))));
     network.node(1).transfer_leader(BrokerId(3));
     network.settle();
     assert_eq!(network.leader(), 3);
-    network.change(&Change::Remove(first));
+    network.change(&MembershipChange::Remove(first));
     network.commit(7);
     assert_eq!(network.voters(3), [2, 3]);
 }
@@ -100,7 +100,7 @@ fn trap_3_a_leader_that_must_commit_its_own_removal_steps_down() {
     let mut network = SimulatedNetwork::of_three();
     // The other nodes accept the change, but node 1 does not receive their responses. The change stays uncommitted.
     network.cut = [(2, 1), (3, 1)].into();
-    network.change(&Change::Remove(network.id(2)));
+    network.change(&MembershipChange::Remove(network.id(2)));
     network.silent.insert(1);
     elect(&mut network, 2, 3);
     network.tick(1);

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use host::Rng;
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use metadata::records::TopicRecord;
 use metadata::{Batch, Voter};
 use record::Offset;
 
 use super::*;
-use crate::{Change, Message};
+use crate::{MembershipChange, RaftMessage};
 
 const NODES: std::ops::RangeInclusive<i32> = 1..=3;
 
@@ -26,7 +26,7 @@ struct SimulatedNode {
 struct Simulation {
     rng: Rng,
     nodes: BTreeMap<i32, SimulatedNode>,
-    in_transit: Vec<Message>,
+    in_transit: Vec<RaftMessage>,
     /// The bytes of each committed batch, by its base offset.
     log: BTreeMap<Offset, Vec<u8>>,
     /// The ids of the topics whose creation a leader has acknowledged.
@@ -44,12 +44,12 @@ impl Simulation {
             acknowledged: Vec::new(),
             ids: 1_000,
         };
-        simulation.start(1, Start::Bootstrap, disk());
-        NODES.skip(1).for_each(|node| simulation.start(node, Start::Join, disk()));
+        simulation.start(1, StartMode::Bootstrap, disk());
+        NODES.skip(1).for_each(|node| simulation.start(node, StartMode::Join, disk()));
         simulation
     }
 
-    fn start(&mut self, node: i32, start: Start, disk: SimDisk) {
+    fn start(&mut self, node: i32, start: StartMode, disk: SimDisk) {
         self.ids += 10;
         let quorum = open_with(&disk, &options(node, start), self.ids).unwrap();
         disk.forget_history();
@@ -119,7 +119,7 @@ impl Simulation {
         }
     }
 
-    fn report(&mut self, message: &Message, arrived: bool) {
+    fn report(&mut self, message: &RaftMessage, arrived: bool) {
         let sender = &mut self.nodes.get_mut(&message.from().node.0).unwrap().quorum;
         if message.is_snapshot() {
             sender.report_snapshot(message.to().into(), arrived);
@@ -152,25 +152,26 @@ impl Simulation {
         let quorum = &mut self.nodes.get_mut(&leader).unwrap().quorum;
         let status = quorum.status();
         let members = || status.voters.iter().chain(&status.learners).map(|replica| &replica.member);
-        let lost = members().find(|member| !present.contains(member)).map(|member| Change::Remove(member.into()));
+        let lost =
+            members().find(|member| !present.contains(member)).map(|member| MembershipChange::Remove(member.into()));
         let next = present.iter().find_map(|member| {
             let votes = status.voters.iter().any(|voter| voter.member == *member);
             let is_learner = members().any(|known| known == member);
             match (votes, is_learner) {
                 (true, _) => None,
-                (false, true) => Some(Change::AddVoter(member.clone())),
-                (false, false) => Some(Change::AddLearner(member.clone())),
+                (false, true) => Some(MembershipChange::AddVoter(member.clone())),
+                (false, false) => Some(MembershipChange::AddLearner(member.clone())),
             }
         });
-        let update = || Change::Update(present[self.rng.below(3) as usize].clone());
+        let update = || MembershipChange::Update(present[self.rng.below(3) as usize].clone());
         let _ = quorum.change(&lost.or(next).unwrap_or_else(update));
     }
 
     /// Cuts the power of a node, which starts again with a random part of what it had not synced.
     fn crash(&mut self, node: i32) {
-        let subset = Subset::Random(self.rng.next_u64());
+        let subset = SurvivingChanges::Random(self.rng.next_u64());
         let disk = self.nodes[&node].disk.power_failure(subset);
-        self.start(node, Start::Join, disk);
+        self.start(node, StartMode::Join, disk);
     }
 
     /// Lets a node return without its directory, if all nodes vote. Otherwise the loss could be that of a majority.
@@ -182,7 +183,7 @@ impl Simulation {
             .any(|(id, node)| *id != lost && node.quorum.is_leader() && node.quorum.voters() == present);
         if all_vote {
             self.nodes.remove(&lost);
-            self.start(lost, Start::Join, disk());
+            self.start(lost, StartMode::Join, disk());
         }
     }
 

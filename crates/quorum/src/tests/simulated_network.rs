@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use metadata::Voter;
 use metadata::records::VoterEndpoint;
 use raft::eraftpb::MessageType;
 
 use super::*;
-use crate::{Change, MemberId, Message};
+use crate::{MemberId, MembershipChange, RaftMessage};
 
 pub(super) struct SimulatedNetwork {
     pub(super) nodes: BTreeMap<i32, Quorum>,
@@ -21,7 +21,7 @@ pub(super) struct SimulatedNetwork {
     pub(super) cut: BTreeSet<(i32, i32)>,
     /// If set, a message arrives only if it has the present address of its receiver.
     pub(super) checks_addresses: bool,
-    in_transit: VecDeque<Message>,
+    in_transit: VecDeque<RaftMessage>,
     /// The number of starts so far. Each gets other ids.
     starts: u64,
     ports: BTreeMap<i32, u16>,
@@ -41,7 +41,7 @@ impl SimulatedNetwork {
             starts: 0,
             ports: BTreeMap::new(),
         };
-        network.start(1, Start::Bootstrap, disk());
+        network.start(1, StartMode::Bootstrap, disk());
         network
     }
 
@@ -50,13 +50,13 @@ impl SimulatedNetwork {
         let mut network = SimulatedNetwork::new();
         for node in [2, 3] {
             network.join(node);
-            network.change(&Change::AddVoter(network.nodes[&node].member()));
+            network.change(&MembershipChange::AddVoter(network.nodes[&node].member()));
         }
         network
     }
 
     /// Starts a node, at the port that it had before.
-    pub(super) fn start(&mut self, node: i32, start: Start, disk: SimDisk) {
+    pub(super) fn start(&mut self, node: i32, start: StartMode, disk: SimDisk) {
         self.starts += 1;
         let port = *self.ports.entry(node).or_insert(9000 + self.starts as u16);
         let endpoints = vec![VoterEndpoint { listener: "CONTROLLER".into(), host: "localhost".into(), port }];
@@ -67,18 +67,18 @@ impl SimulatedNetwork {
 
     /// Starts a node on an empty disk and adds it as a learner.
     pub(super) fn join(&mut self, node: i32) {
-        self.start(node, Start::Join, disk());
-        self.change(&Change::AddLearner(self.nodes[&node].member()));
+        self.start(node, StartMode::Join, disk());
+        self.change(&MembershipChange::AddLearner(self.nodes[&node].member()));
     }
 
     /// Starts a node again with its disk, at another port.
     pub(super) fn restart(&mut self, node: i32) {
         self.ports.remove(&node);
         self.nodes.remove(&node);
-        self.start(node, Start::Join, self.disks[&node].fork_after_process_crash());
+        self.start(node, StartMode::Join, self.disks[&node].fork_after_process_crash());
     }
 
-    pub(super) fn change(&mut self, change: &Change) {
+    pub(super) fn change(&mut self, change: &MembershipChange) {
         let leader = self.leader();
         self.node(leader).change(change).unwrap();
         self.settle();
@@ -137,7 +137,7 @@ impl SimulatedNetwork {
         }
     }
 
-    fn deliver(&mut self, message: &Message) {
+    fn deliver(&mut self, message: &RaftMessage) {
         let (from, to) = (message.from().node.0, message.to().node.0);
         if self.silent.contains(&from) || self.silent.contains(&to) || self.cut.contains(&(from, to)) {
             return;
@@ -148,7 +148,7 @@ impl SimulatedNetwork {
         if self.checks_addresses && self.nodes.get(&to).is_some_and(|node| port(&node.member()) != port(message.to())) {
             return;
         }
-        let decoded = Message::decode(&message.encode()).unwrap();
+        let decoded = RaftMessage::decode(&message.encode()).unwrap();
         let arrived = self.nodes.get_mut(&to).is_some_and(|receiver| receiver.step(decoded).is_ok());
         if message.is_snapshot() {
             self.node(from).report_snapshot(message.to().into(), arrived);
@@ -156,12 +156,12 @@ impl SimulatedNetwork {
     }
 
     /// Asserts that a power failure at this moment would lose nothing that the messages of `node` acknowledge.
-    fn check_promises(&self, node: i32, messages: &[Message]) {
+    fn check_promises(&self, node: i32, messages: &[RaftMessage]) {
         if messages.is_empty() || self.voters(node) == [node] {
             return;
         }
-        let cut = self.disks[&node].power_failure(Subset::None);
-        let recovered = open_with(&cut, &options(node, Start::Join), 99).unwrap();
+        let cut = self.disks[&node].power_failure(SurvivingChanges::None);
+        let recovered = open_with(&cut, &options(node, StartMode::Join), 99).unwrap();
         let raft = &recovered.engine.raft;
         for message in messages.iter().map(|message| &message.inner).filter(|message| !message.reject) {
             match message.msg_type {

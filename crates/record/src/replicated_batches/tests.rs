@@ -47,7 +47,7 @@ fn placed(sent: &[LeaderBatch], base: i64) -> Vec<Vec<u8>> {
     sent.iter().map(place).collect()
 }
 
-fn parts(batches: &FinishedBatches<'_>) -> Vec<Vec<u8>> {
+fn parts(batches: &ReplicatedBatches<'_>) -> Vec<Vec<u8>> {
     batches.iter().map(|batch| batch.bytes().to_vec()).collect()
 }
 
@@ -58,13 +58,13 @@ proptest! {
     ) {
         let wanted = placed(&sent, base);
         let bytes = wanted.concat();
-        let all = FinishedBatches::check(&bytes).unwrap();
+        let all = ReplicatedBatches::check(&bytes).unwrap();
         prop_assert_eq!(parts(&all), &wanted[..]);
         prop_assert_eq!(all.bytes(), &bytes[..]);
         prop_assert_eq!(all.first(), all.iter().next().map(|first| *first.header()));
         prop_assert_eq!(all.last(), all.iter().last().map(|last| *last.header()));
         let cut = cut.index(bytes.len() + 1);
-        let some = FinishedBatches::check(&bytes[..cut]).unwrap();
+        let some = ReplicatedBatches::check(&bytes[..cut]).unwrap();
         let whole = parts(&some);
         prop_assert_eq!(&whole[..], &wanted[..whole.len()]);
         prop_assert_eq!(some.is_empty(), whole.is_empty());
@@ -86,13 +86,13 @@ proptest! {
             let at = if is_in_stamp { at.index(STAMP_LEN) } else { at.index(bytes.len()) };
             bytes[at] = byte;
         }
-        let Ok(found) = FinishedBatches::check(&bytes) else { return Ok(()) };
+        let Ok(found) = ReplicatedBatches::check(&bytes) else { return Ok(()) };
         let (mut next, mut epoch) = (Offset(0), LeaderEpoch::NONE);
         for batch in found.iter() {
             let header = batch.header();
             prop_assert!(header.base_offset >= next && header.partition_leader_epoch >= epoch);
             prop_assert!(header.next_offset() > header.base_offset);
-            prop_assert!(header.next_offset() <= FinishedBatches::OFFSET_MAX);
+            prop_assert!(header.next_offset() <= ReplicatedBatches::OFFSET_MAX);
             prop_assert!(wanted.iter().any(|sent| sent[STAMP_LEN..] == batch.bytes()[STAMP_LEN..]));
             (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
         }
@@ -100,14 +100,14 @@ proptest! {
 
     #[test]
     fn no_bytes_cause_a_panic(bytes in vec(prop_oneof![Just(0u8), Just(2), any::<u8>()], 0..300)) {
-        if let Ok(found) = FinishedBatches::check(&bytes) {
+        if let Ok(found) = ReplicatedBatches::check(&bytes) {
             prop_assert_eq!(found.bytes(), &bytes[..found.bytes().len()]);
         }
     }
 }
 
 /// Returns the error for a batch at offset 10 in leader epoch 3, followed by another one whose header `change` has modified.
-fn second(change: impl FnOnce(&mut BatchHeader)) -> FinishedError {
+fn second(change: impl FnOnce(&mut BatchHeader)) -> ReplicatedBatchError {
     let first = with_header(&three_records(Compression::None), |header| {
         (header.base_offset, header.partition_leader_epoch) = (Offset(10), LeaderEpoch(3));
     });
@@ -115,13 +115,13 @@ fn second(change: impl FnOnce(&mut BatchHeader)) -> FinishedError {
         header.base_offset = Offset(13);
         change(header);
     });
-    FinishedBatches::check(&[first, second].concat()).unwrap_err()
+    ReplicatedBatches::check(&[first, second].concat()).unwrap_err()
 }
 
 #[test]
 fn each_error_names_what_is_wrong() {
     let position = three_records(Compression::None).len();
-    let cases: [(FinishedError, &str); 9] = [
+    let cases: [(ReplicatedBatchError, &str); 9] = [
         (second(|header| header.magic = 1), "batch format 1 is not 2"),
         (second(|header| header.batch_length = 20), "batch length 20 is below that of a header (49)"),
         (second(|header| header.record_count = 4), "has 4 records and the last offset delta 2"),
@@ -129,7 +129,7 @@ fn each_error_names_what_is_wrong() {
         (second(|header| header.last_offset_delta = -1), "the last offset delta -1"),
         (second(|header| header.base_offset = Offset(12)), "begins at offset 12, but the previous one ends at 13"),
         (second(|header| header.base_offset = Offset(-1)), "begins at offset -1"),
-        (second(|header| header.base_offset = FinishedBatches::OFFSET_MAX), "ends above the largest offset of a log"),
+        (second(|header| header.base_offset = ReplicatedBatches::OFFSET_MAX), "ends above the largest offset of a log"),
         (
             second(|header| header.partition_leader_epoch = LeaderEpoch(2)),
             "has leader epoch 2, but the previous one has 3",
@@ -137,12 +137,12 @@ fn each_error_names_what_is_wrong() {
     ];
     for (error, text) in cases {
         assert!(error.to_string().contains(text), "{error}");
-        if let FinishedError::NoBatch { position: at, .. } = error {
+        if let ReplicatedBatchError::NoBatch { position: at, .. } = error {
             assert_eq!(at, position);
         }
     }
     let mut bytes = three_records(Compression::None);
     bytes[HEADER_LEN] ^= 1;
-    let error = FinishedBatches::check(&bytes).unwrap_err();
-    assert!(matches!(error, FinishedError::Checksum { base_offset: Offset(0), .. }), "{error}");
+    let error = ReplicatedBatches::check(&bytes).unwrap_err();
+    assert!(matches!(error, ReplicatedBatchError::Checksum { base_offset: Offset(0), .. }), "{error}");
 }

@@ -14,7 +14,7 @@ impl ProduceRules {
     /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the topic has
     /// another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to check the topic's
     /// bounds.
-    pub fn must_open(&self, header: &BatchHeader) -> bool {
+    pub fn must_decompress(&self, header: &BatchHeader) -> bool {
         match header.attributes.compression() {
             Ok(compression) if self.recompresses(compression) => true,
             Ok(Compression::None) | Err(_) => false,

@@ -157,7 +157,7 @@ pub enum InvalidBatch {
 
 /// The Kafka error that a broker returns for an [`InvalidBatch`] batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InvalidKind {
+pub enum InvalidBatchKind {
     /// `CORRUPT_MESSAGE`: the bytes were damaged on their way. The producer may send the batch again.
     CorruptMessage,
     /// `INVALID_RECORD`: the batch violates a rule. The producer must not send it again.
@@ -173,18 +173,18 @@ pub enum InvalidKind {
 
 impl InvalidBatch {
     /// Returns the Kafka error with which a broker answers a batch that was rejected for this reason.
-    pub fn kind(&self) -> InvalidKind {
+    pub fn kind(&self) -> InvalidBatchKind {
         match self {
             InvalidBatch::UnknownMagic { .. }
             | InvalidBatch::BatchLength { .. }
             | InvalidBatch::NoHeader { .. }
             | InvalidBatch::AfterBatch
             | InvalidBatch::Checksum { .. }
-            | InvalidBatch::Compressed(CodecError::Corrupt { .. }) => InvalidKind::CorruptMessage,
-            InvalidBatch::LogAppendTime | InvalidBatch::RecordTimestamp { .. } => InvalidKind::InvalidTimestamp,
-            InvalidBatch::MessageTooLarge { .. } => InvalidKind::MessageTooLarge,
-            InvalidBatch::RecordListTooLarge { .. } => InvalidKind::RecordListTooLarge,
-            _ => InvalidKind::InvalidRecord,
+            | InvalidBatch::Compressed(CodecError::Corrupt { .. }) => InvalidBatchKind::CorruptMessage,
+            InvalidBatch::LogAppendTime | InvalidBatch::RecordTimestamp { .. } => InvalidBatchKind::InvalidTimestamp,
+            InvalidBatch::MessageTooLarge { .. } => InvalidBatchKind::MessageTooLarge,
+            InvalidBatch::RecordListTooLarge { .. } => InvalidBatchKind::RecordListTooLarge,
+            _ => InvalidBatchKind::InvalidRecord,
         }
     }
 }

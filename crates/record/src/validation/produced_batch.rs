@@ -2,7 +2,7 @@
 //!
 //! [`validate`] always checks the checksum, the header and the counts. It also reads uncompressed records and checks their
 //! structure, offset deltas, timestamps and, if the topic requires them, keys. [`decompress_and_check`](crate::decompress_and_check()) reads compressed records;
-//! [`ProduceRules::must_open`] decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka
+//! [`ProduceRules::must_decompress`] decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka
 //! would report is returned.
 //!
 //! The header is replaced if its `max_timestamp` is not that of the records, as Apache Kafka does: some clients leave the field
@@ -120,7 +120,7 @@ pub fn validate<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedB
     check_append_time(&header, rules)?;
     let largest = match compression {
         Compression::None => walk(&header, batch.body(), rules)?,
-        // The broker decompresses these records later, and only if `ProduceRules::must_open` says so.
+        // The broker decompresses these records later, and only if `ProduceRules::must_decompress` says so.
         _ => header.max_timestamp,
     };
     // For a batch that gets another codec, the size afterwards counts.

@@ -8,7 +8,7 @@ use crate::codec::{Compression, DecompressionLimits};
 
 /// An invalid record of a batch that was rejected for it, as a Produce response reports it (KIP-467).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecordFault {
+pub struct InvalidRecordReport {
     /// The index of the invalid record in the batch, from 0.
     pub index: i32,
     /// The reason why the record is invalid, in the words of Apache Kafka.
@@ -24,15 +24,15 @@ const MAX_DECOMPRESSED_BYTES: usize = 1 << 20;
 /// The remaining budget for finding invalid records, shared by all batches of a request. Once it is used up, rejected batches get
 /// no `record_errors`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FaultBudget {
+pub struct RecordErrorBudget {
     faults: usize,
     decompressed_bytes: usize,
 }
 
-impl Default for FaultBudget {
+impl Default for RecordErrorBudget {
     /// Returns the budget of one request: [`MAX_FAULTS`] records, and 1 MiB of data to decompress.
-    fn default() -> FaultBudget {
-        FaultBudget { faults: MAX_FAULTS, decompressed_bytes: MAX_DECOMPRESSED_BYTES }
+    fn default() -> RecordErrorBudget {
+        RecordErrorBudget { faults: MAX_FAULTS, decompressed_bytes: MAX_DECOMPRESSED_BYTES }
     }
 }
 
@@ -45,9 +45,9 @@ pub fn record_faults(
     records: &[u8],
     rules: &ProduceRules,
     invalid: &InvalidBatch,
-    budget: &mut FaultBudget,
+    budget: &mut RecordErrorBudget,
     partition: &str,
-) -> Vec<RecordFault> {
+) -> Vec<InvalidRecordReport> {
     if budget.faults == 0 {
         return Vec::new();
     }
@@ -58,7 +58,7 @@ pub fn record_faults(
             })
         }
         InvalidBatch::LogAppendTime => find_faults(records, budget, |_, record| Some(append_time_fault(record))),
-        InvalidBatch::OffsetDelta { index, .. } => vec![RecordFault { index, message: invalid.to_string() }],
+        InvalidBatch::OffsetDelta { index, .. } => vec![InvalidRecordReport { index, message: invalid.to_string() }],
         _ => Vec::new(),
     };
     budget.faults -= faults.len();
@@ -69,9 +69,9 @@ pub fn record_faults(
 /// when `budget` is used up.
 fn find_faults(
     records: &[u8],
-    budget: &mut FaultBudget,
+    budget: &mut RecordErrorBudget,
     fault: impl Fn(i32, &Record<'_>) -> Option<String>,
-) -> Vec<RecordFault> {
+) -> Vec<InvalidRecordReport> {
     let Ok(batch) = Batch::parse(records) else { return Vec::new() };
     let mut scratch = Vec::new();
     let is_compressed = batch.header().attributes.compression() != Ok(Compression::None);
@@ -91,7 +91,7 @@ fn find_faults(
     };
     let faulty = (0..).zip(records).filter_map(|(index, record)| {
         let message = fault(index, &record.ok()?)?;
-        Some(RecordFault { index, message })
+        Some(InvalidRecordReport { index, message })
     });
     let faults = faulty.take(budget.faults).collect();
     budget.decompressed_bytes = budget.decompressed_bytes.saturating_sub(scratch.len());

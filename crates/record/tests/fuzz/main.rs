@@ -5,7 +5,7 @@ extern crate ottla_record as record;
 #[macro_use]
 extern crate testkit;
 
-#[path = "../../../../tests/messages/counting.rs"]
+#[path = "../../../../tests/messages/counting_allocator.rs"]
 mod counting;
 #[path = "../../../../tests/messages/mutate.rs"]
 mod mutate;
@@ -48,7 +48,9 @@ fn mutated_batches_are_accepted_or_rejected() {
         taken += 1;
         check_stored(&batch, false);
         let (mut changed, mut left) = (batch.clone(), GRANTED_BYTES);
-        if rules.must_open(batch.header()) && record::decompress_and_check(&mut changed, &rules, &mut left).is_ok() {
+        if rules.must_decompress(batch.header())
+            && record::decompress_and_check(&mut changed, &rules, &mut left).is_ok()
+        {
             decompressed += 1;
             check_stored(&changed, true);
         }

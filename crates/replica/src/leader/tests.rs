@@ -1,5 +1,5 @@
 use super::*;
-use crate::AlterationOutcome::{Accepted, NotApplied, Retry, Unknown};
+use crate::IsrAlterationOutcome::{Accepted, NotApplied, Retry, Unknown};
 
 const MAX_LAG: Duration = Duration::from_secs(30);
 /// The start of the leader epoch in all tests.
@@ -395,7 +395,7 @@ fn a_leader_that_cannot_write_resigns_once_its_followers_have_all_records() {
     let asked = full.alteration(Offset(100), &all_may_join, at(30), at(2)).unwrap();
     assert_eq!(asked.isr.iter().map(|(id, _)| id.0).collect::<Vec<_>>(), [2, 3]);
     // The controllers of Apache Kafka refuse. The leader asks only once.
-    full.altered(&asked, AlterationOutcome::NotApplied);
+    full.altered(&asked, IsrAlterationOutcome::NotApplied);
     full.set_full(true);
     assert_eq!(wanted(&mut full, 100, at(2)), None);
 

@@ -1,15 +1,15 @@
-//! [`TokenRules`]: checks tokens in the format JWT (RFC 7519), as Kafka's `BrokerJwtValidator` does.
+//! [`JwtValidator`]: checks tokens in the format JWT (RFC 7519), as Kafka's `BrokerJwtValidator` does.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
 
 use super::jwks::Jwks;
-use crate::jwt_error::TokenError;
+use crate::jwt_error::JwtError;
 
 /// The rules by which a server accepts a token. All of them must hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TokenRules {
+pub struct JwtValidator {
     /// The only accepted issuer (`iss`).
     pub issuer: String,
     /// The audiences (`aud`), one of which a token must have.
@@ -29,19 +29,19 @@ pub struct ValidatedJwt {
     pub expires_ms: i64,
 }
 
-impl TokenRules {
+impl JwtValidator {
     /// Checks `token` at the time `now_ms`, which is in milliseconds since 1970.
-    pub(crate) fn check(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> Result<ValidatedJwt, TokenError> {
-        let keys = keys.ok_or(TokenError::NoKeys)?;
-        let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Format)?;
-        let (header, claims) = signed.split_once('.').ok_or(TokenError::Format)?;
+    pub(crate) fn check(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> Result<ValidatedJwt, JwtError> {
+        let keys = keys.ok_or(JwtError::NoKeys)?;
+        let (signed, signature) = token.rsplit_once('.').ok_or(JwtError::Format)?;
+        let (header, claims) = signed.split_once('.').ok_or(JwtError::Format)?;
         let header = object(header)?;
         // An extension that the issuer calls critical must not be ignored (RFC 7515, section 4.1.11).
-        let algorithm = header["alg"].as_str().filter(|_| header["crit"].is_null()).ok_or(TokenError::Format)?;
-        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| TokenError::Format)?;
+        let algorithm = header["alg"].as_str().filter(|_| header["crit"].is_null()).ok_or(JwtError::Format)?;
+        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| JwtError::Format)?;
         if !keys.verify(header["kid"].as_str(), algorithm, signed.as_bytes(), &signature) {
             // Cut short, because the text comes from the client and goes to the log.
-            return Err(TokenError::Signature(algorithm.chars().take(16).collect()));
+            return Err(JwtError::Signature(algorithm.chars().take(16).collect()));
         }
         // The claims count only now that the signature is verified.
         self.check_claims(&object(claims)?, now_ms)
@@ -61,25 +61,25 @@ impl TokenRules {
         object(token.split('.').nth(1)?).ok()?[&self.user_claim].as_str().map(str::to_owned)
     }
 
-    fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<ValidatedJwt, TokenError> {
-        let invalid = |name: &str| TokenError::Claim(name.to_owned());
+    fn check_claims(&self, claims: &Value, now_ms: i64) -> Result<ValidatedJwt, JwtError> {
+        let invalid = |name: &str| JwtError::Claim(name.to_owned());
         // The bound keeps the sums and the milliseconds below from overflowing.
         let seconds = |name: &str| claims[name].as_f64().filter(|time| time.abs() < 1e11).map(|time| time as i64);
         let now_s = now_ms.div_euclid(1000);
         let expires_s = seconds("exp").ok_or_else(|| invalid("exp"))?;
         if now_s >= expires_s + self.clock_skew_s {
-            return Err(TokenError::Expired(now_s - expires_s));
+            return Err(JwtError::Expired(now_s - expires_s));
         }
         seconds("iat").ok_or_else(|| invalid("iat"))?;
         if !claims["nbf"].is_null() {
             let valid_from_s = seconds("nbf").ok_or_else(|| invalid("nbf"))?;
             if now_s < valid_from_s - self.clock_skew_s {
-                return Err(TokenError::Early(valid_from_s - now_s));
+                return Err(JwtError::Early(valid_from_s - now_s));
             }
         }
         let issuer = claims["iss"].as_str().ok_or_else(|| invalid("iss"))?;
         if issuer != self.issuer {
-            return Err(TokenError::Issuer(issuer.chars().take(200).collect()));
+            return Err(JwtError::Issuer(issuer.chars().take(200).collect()));
         }
         let is_expected =
             |audience: &Value| audience.as_str().is_some_and(|one| self.audiences.iter().any(|all| all == one));
@@ -88,7 +88,7 @@ impl TokenRules {
             audience => is_expected(audience),
         };
         if !is_for_us {
-            return Err(TokenError::Audience);
+            return Err(JwtError::Audience);
         }
         let user = claims[&*self.user_claim].as_str().map(str::trim).filter(|user| !user.is_empty());
         let user = user.ok_or_else(|| invalid(&self.user_claim))?.to_owned();
@@ -97,7 +97,7 @@ impl TokenRules {
 }
 
 /// Decodes a part of a token, which is a JSON object in base64.
-fn object(part: &str) -> Result<Value, TokenError> {
+fn object(part: &str) -> Result<Value, JwtError> {
     let json = URL_SAFE_NO_PAD.decode(part).ok().and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
-    json.filter(Value::is_object).ok_or(TokenError::Format)
+    json.filter(Value::is_object).ok_or(JwtError::Format)
 }

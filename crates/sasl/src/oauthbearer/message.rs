@@ -1,7 +1,7 @@
 //! The client's message of OAUTHBEARER (RFC 7628, section 3.1).
 
 use crate::password::Password;
-use crate::server_error::Failure;
+use crate::server_error::CredentialError;
 
 /// The separator between the parts of the message, and the client's answer to an error.
 pub const SEPARATOR: char = '\u{1}';
@@ -16,8 +16,8 @@ pub struct BearerMessage<'m> {
 }
 
 impl<'m> BearerMessage<'m> {
-    pub fn parse(message: &'m [u8]) -> Result<BearerMessage<'m>, Failure> {
-        const MALFORMED: Failure = Failure::Malformed("the one with the token");
+    pub fn parse(message: &'m [u8]) -> Result<BearerMessage<'m>, CredentialError> {
+        const MALFORMED: CredentialError = CredentialError::Malformed("the one with the token");
         let text = str::from_utf8(message).map_err(|_| MALFORMED)?;
         let (header, pairs) = text.split_once(SEPARATOR).ok_or(MALFORMED)?;
         let mut header = header.split(',');
@@ -29,7 +29,7 @@ impl<'m> BearerMessage<'m> {
         };
         match binding {
             Some("n" | "y") if end == Some("") && header.next().is_none() => {}
-            Some(binding) if binding.starts_with("p=") => return Err(Failure::ChannelBinding),
+            Some(binding) if binding.starts_with("p=") => return Err(CredentialError::ChannelBinding),
             _ => return Err(MALFORMED),
         }
         let pairs = pairs.strip_suffix(SEPARATOR).ok_or(MALFORMED)?;

@@ -6,11 +6,11 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::jwks::{Jwks, JwksError};
-use super::jwt::{TokenRules, ValidatedJwt};
+use super::jwt::{JwtValidator, ValidatedJwt};
 use super::message::{BearerMessage, with_token};
-use crate::jwt_error::TokenError;
+use crate::jwt_error::JwtError;
 use crate::password::Password;
-use crate::server_error::Failure;
+use crate::server_error::CredentialError;
 
 const NOW_S: i64 = 1_800_000_000;
 
@@ -57,8 +57,8 @@ impl TestIdentityProvider {
     }
 }
 
-fn rules() -> TokenRules {
-    TokenRules {
+fn rules() -> JwtValidator {
+    JwtValidator {
         issuer: "https://id.example".to_owned(),
         audiences: vec!["ottla".to_owned(), "kafka".to_owned()],
         user_claim: "sub".to_owned(),
@@ -90,17 +90,17 @@ fn a_token_must_fulfil_every_rule() {
     }
     let curve = || json!({"alg": "ES256"});
     assert_eq!(check(curve(), json!({"exp": NOW_S - 29, "aud": "ottla"})).unwrap().expires_ms, (NOW_S - 29) * 1000);
-    let invalid = |name: &str| TokenError::Claim(name.to_owned());
+    let invalid = |name: &str| JwtError::Claim(name.to_owned());
     for (change, error) in [
-        (json!({"exp": NOW_S - 30}), TokenError::Expired(30)),
+        (json!({"exp": NOW_S - 30}), JwtError::Expired(30)),
         (json!({"exp": null}), invalid("exp")),
         (json!({"exp": "soon"}), invalid("exp")),
         (json!({"iat": null}), invalid("iat")),
-        (json!({"nbf": NOW_S + 31}), TokenError::Early(31)),
-        (json!({"iss": "https://evil.example"}), TokenError::Issuer("https://evil.example".to_owned())),
+        (json!({"nbf": NOW_S + 31}), JwtError::Early(31)),
+        (json!({"iss": "https://evil.example"}), JwtError::Issuer("https://evil.example".to_owned())),
         (json!({"iss": null}), invalid("iss")),
-        (json!({"aud": "other"}), TokenError::Audience),
-        (json!({"aud": null}), TokenError::Audience),
+        (json!({"aud": "other"}), JwtError::Audience),
+        (json!({"aud": null}), JwtError::Audience),
         (json!({"sub": " "}), invalid("sub")),
     ] {
         assert_eq!(check(curve(), change.clone()), Err(error), "{change}");
@@ -112,13 +112,13 @@ fn a_token_must_fulfil_every_rule() {
         json!({"alg": "ES256", "kid": "unknown"}),
         json!({"alg": "ES384"}),
     ] {
-        assert!(matches!(check(header.clone(), json!({})), Err(TokenError::Signature(_))), "{header}");
+        assert!(matches!(check(header.clone(), json!({})), Err(JwtError::Signature(_))), "{header}");
     }
-    assert_eq!(check(json!({"alg": "ES256", "crit": ["b64"]}), json!({})), Err(TokenError::Format));
+    assert_eq!(check(json!({"alg": "ES256", "crit": ["b64"]}), json!({})), Err(JwtError::Format));
     let token = provider.sign(&curve(), &claims(&json!({})));
-    assert_eq!(rules.check(None, &token, now_ms), Err(TokenError::NoKeys));
+    assert_eq!(rules.check(None, &token, now_ms), Err(JwtError::NoKeys));
     let stranger = TestIdentityProvider::new().sign(&curve(), &claims(&json!({})));
-    assert!(matches!(rules.check(Some(&keys), &stranger, now_ms), Err(TokenError::Signature(_))));
+    assert!(matches!(rules.check(Some(&keys), &stranger, now_ms), Err(JwtError::Signature(_))));
 }
 
 /// Only a token that would be accepted with another key is a reason to get newer keys.
@@ -148,7 +148,7 @@ fn a_set_without_keys_for_signatures_accepts_no_token() {
         assert!(keys.is_empty(), "{json}");
         let token = provider.sign(&json!({"alg": "ES256"}), &claims(&json!({})));
         let refused = rules.check(Some(&keys), &token, NOW_S * 1000);
-        assert_eq!(refused, Err(TokenError::Signature("ES256".to_owned())), "{json}");
+        assert_eq!(refused, Err(JwtError::Signature("ES256".to_owned())), "{json}");
     }
     for json in ["", "[]", r#"{"keys":{}}"#, r#"{"error":"busy"}"#] {
         assert_eq!(Jwks::parse(json.as_bytes()), Err(JwksError::Format), "{json}");
@@ -165,7 +165,10 @@ fn the_message_has_one_token() {
     let message = b"n,a=bob,\x01host=h\x01auth=bearer  t \x01x=y\x01\x01";
     let parsed = BearerMessage::parse(message).unwrap();
     assert_eq!((parsed.token, parsed.acts_as), ("t", Some("bob")));
-    assert!(matches!(BearerMessage::parse(b"p=x,,\x01auth=Bearer t\x01\x01"), Err(Failure::ChannelBinding)));
+    assert!(matches!(
+        BearerMessage::parse(b"p=x,,\x01auth=Bearer t\x01\x01"),
+        Err(CredentialError::ChannelBinding)
+    ));
     for message in [
         "",
         "\x01",
@@ -174,7 +177,10 @@ fn the_message_has_one_token() {
         "n,,\x01auth=Bearer \x01\x01",
         "n,\x01auth=Bearer t\x01\x01",
     ] {
-        assert!(matches!(BearerMessage::parse(message.as_bytes()), Err(Failure::Malformed(_))), "{message:?}");
+        assert!(
+            matches!(BearerMessage::parse(message.as_bytes()), Err(CredentialError::Malformed(_))),
+            "{message:?}"
+        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! [`ScramAddition`]: a user for the first start of a cluster, in the format of `kafka-storage.sh format --add-scram`.
+//! [`ScramBootstrapUser`]: a user for the first start of a cluster, in the format of `kafka-storage.sh format --add-scram`.
 
 use std::str::FromStr;
 
@@ -12,7 +12,7 @@ use crate::saslprep::{SaslprepError, check_text};
 
 /// A user to add, such as `SCRAM-SHA-512=[name=admin,password=secret]`.
 #[derive(Debug, Clone)]
-pub struct ScramAddition {
+pub struct ScramBootstrapUser {
     /// The hash function of the mechanism.
     pub hash: ScramHash,
     /// The name of the user.
@@ -65,10 +65,10 @@ pub enum BootstrapUserError {
     Password(SaslprepError),
 }
 
-impl FromStr for ScramAddition {
+impl FromStr for ScramBootstrapUser {
     type Err = BootstrapUserError;
 
-    fn from_str(text: &str) -> Result<ScramAddition, BootstrapUserError> {
+    fn from_str(text: &str) -> Result<ScramBootstrapUser, BootstrapUserError> {
         let (mechanism, fields) = text.trim().split_once('=').ok_or(BootstrapUserError::Format)?;
         let Some(Mechanism::Scram(hash)) = Mechanism::parse(mechanism) else { return Err(BootstrapUserError::Format) };
         let fields = fields.strip_prefix('[').and_then(|fields| fields.strip_suffix(']'));
@@ -97,12 +97,12 @@ impl FromStr for ScramAddition {
         if matches!(source, PasswordSource::Salted(_)) && salt.is_none() {
             return Err(BootstrapUserError::Missing("salt"));
         }
-        Ok(ScramAddition { hash, name, source, iterations, salt })
+        Ok(ScramBootstrapUser { hash, name, source, iterations, salt })
     }
 }
 
-impl ScramAddition {
-    /// Returns the credential of the user. `password` is the text that [`ScramAddition::source`] names, and `random` has random bytes for
+impl ScramBootstrapUser {
+    /// Returns the credential of the user. `password` is the text that [`ScramBootstrapUser::source`] names, and `random` has random bytes for
     /// a salt.
     pub fn credential(
         &self,
@@ -132,12 +132,12 @@ mod tests {
     use super::*;
 
     fn error(text: &str) -> BootstrapUserError {
-        text.parse::<ScramAddition>().expect_err(text)
+        text.parse::<ScramBootstrapUser>().expect_err(text)
     }
 
     #[test]
     fn users_are_added_as_by_kafkas_tool() {
-        let added: ScramAddition = "SCRAM-SHA-256=[name=alice,password=\"a=b\",iterations=8192]".parse().unwrap();
+        let added: ScramBootstrapUser = "SCRAM-SHA-256=[name=alice,password=\"a=b\",iterations=8192]".parse().unwrap();
         assert_eq!((added.hash, &*added.name), (ScramHash::Sha256, "alice"));
         assert!(matches!(&added.source, PasswordSource::Text(password) if password.reveal() == "a=b"));
         let credential = added.credential(&Password::new("a=b"), [7; SALT_RANDOM_LEN]).unwrap();
@@ -150,7 +150,7 @@ mod tests {
             4096,
         ));
         let text = format!("SCRAM-SHA-512=[name=bob,salt={},saltedpassword={salted}]", STANDARD.encode("salt"));
-        let hashed = text.parse::<ScramAddition>().unwrap().credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
+        let hashed = text.parse::<ScramBootstrapUser>().unwrap().credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
         assert_eq!(
             hashed.unwrap().keys,
             ScramKeys::of_password(ScramHash::Sha512, &Password::new("pencil"), b"salt", 4096)
@@ -170,7 +170,7 @@ mod tests {
         assert_eq!(error("SCRAM-SHA-512=[name=a,saltedpassword=AA==]"), BootstrapUserError::Missing("salt"));
         assert_eq!(error("SCRAM-SHA-512=[name=a,password=b,iterations=4095]"), BootstrapUserError::Iterations);
         assert_eq!(error("SCRAM-SHA-512=[name=,password=b]"), BootstrapUserError::Name(SaslprepError::Empty));
-        let empty = "SCRAM-SHA-512=[name=a,password=]".parse::<ScramAddition>().unwrap();
+        let empty = "SCRAM-SHA-512=[name=a,password=]".parse::<ScramBootstrapUser>().unwrap();
         let refused = empty.credential(&Password::new(""), [0; SALT_RANDOM_LEN]);
         assert_eq!(refused, Err(BootstrapUserError::Password(SaslprepError::Empty)));
     }

@@ -66,14 +66,14 @@ pub struct ScramAccount {
 
 /// The facts about a credential that everybody gets who names its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ScramLook {
+pub struct ScramPublicParameters {
     /// The number of times that the password was hashed.
     pub iterations: u32,
     /// The length of the salt in bytes; `None` for a salt like those that Kafka makes.
     pub salt_len: Option<usize>,
 }
 
-impl ScramLook {
+impl ScramPublicParameters {
     /// Returns a number that chooses the real credential which a user who doesn't exist resembles. It is always the same for the same
     /// `name`, and nobody can guess it without `secret`.
     pub fn choice(name: &str, secret: &[u8]) -> u64 {
@@ -125,11 +125,11 @@ impl ScramAccount {
     }
 
     /// Returns the account of a user who doesn't exist, so that nobody finds out names without a login. The same name always gets the
-    /// same salt, and no password fits. `look` is that of a real credential, which [`ScramLook::choice`] chooses; `None` if there is
+    /// same salt, and no password fits. `look` is that of a real credential, which [`ScramPublicParameters::choice`] chooses; `None` if there is
     /// none. `secret` must be known to the servers only.
-    pub fn of_nobody(hash: ScramHash, name: &str, look: Option<ScramLook>, secret: &[u8]) -> ScramAccount {
-        let ScramLook { iterations, salt_len } =
-            look.unwrap_or(ScramLook { iterations: ITERATIONS_DEFAULT, salt_len: None });
+    pub fn of_nobody(hash: ScramHash, name: &str, look: Option<ScramPublicParameters>, secret: &[u8]) -> ScramAccount {
+        let ScramPublicParameters { iterations, salt_len } =
+            look.unwrap_or(ScramPublicParameters { iterations: ITERATIONS_DEFAULT, salt_len: None });
         // With another number of iterations, a real user has another salt.
         let part = |what: &str, len| made_up(secret, &format!("{what}\0{hash:?}\0{iterations}\0{name}"), len);
         let salt = match salt_len {

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::server_error::Failure;
+use crate::server_error::CredentialError;
 
 /// The first message of a client.
 #[derive(Debug, PartialEq, Eq)]
@@ -47,14 +47,14 @@ pub struct ServerFirst<'m> {
 }
 
 impl<'m> ClientFirst<'m> {
-    pub fn parse(message: &'m [u8]) -> Result<ClientFirst<'m>, Failure> {
-        const MALFORMED: Failure = Failure::Malformed("the first one");
+    pub fn parse(message: &'m [u8]) -> Result<ClientFirst<'m>, CredentialError> {
+        const MALFORMED: CredentialError = CredentialError::Malformed("the first one");
         let text = str::from_utf8(message).map_err(|_| MALFORMED)?;
         let (binding, rest) = text.split_once(',').ok_or(MALFORMED)?;
         match binding {
             // With `y`, the client would bind if the server could.
             "n" | "y" => {}
-            _ if binding.starts_with("p=") => return Err(Failure::ChannelBinding),
+            _ if binding.starts_with("p=") => return Err(CredentialError::ChannelBinding),
             _ => return Err(MALFORMED),
         }
         let (acts_as, bare) = rest.split_once(',').ok_or(MALFORMED)?;
@@ -76,8 +76,8 @@ impl<'m> ClientFirst<'m> {
 }
 
 impl<'m> ClientFinal<'m> {
-    pub fn parse(message: &'m [u8]) -> Result<ClientFinal<'m>, Failure> {
-        const MALFORMED: Failure = Failure::Malformed("the last one");
+    pub fn parse(message: &'m [u8]) -> Result<ClientFinal<'m>, CredentialError> {
+        const MALFORMED: CredentialError = CredentialError::Malformed("the last one");
         let text = str::from_utf8(message).map_err(|_| MALFORMED)?;
         let (without_proof, proof) = text.rsplit_once(",p=").ok_or(MALFORMED)?;
         let mut attributes = without_proof.split(',');
@@ -138,7 +138,7 @@ mod tests {
             (first.acts_as.as_deref(), &*first.name, first.nonce, first.has_token),
             (Some("a,b"), "a=,b", "x", true)
         );
-        assert_eq!(ClientFirst::parse(b"p=tls-exporter,,n=u,r=x"), Err(Failure::ChannelBinding));
+        assert_eq!(ClientFirst::parse(b"p=tls-exporter,,n=u,r=x"), Err(CredentialError::ChannelBinding));
         for message in [
             "",
             "n",
@@ -157,7 +157,10 @@ mod tests {
             "n,,n=u,r=a b",
             "n,,n=u\0,r=x",
         ] {
-            assert!(matches!(ClientFirst::parse(message.as_bytes()), Err(Failure::Malformed(_))), "{message:?}");
+            assert!(
+                matches!(ClientFirst::parse(message.as_bytes()), Err(CredentialError::Malformed(_))),
+                "{message:?}"
+            );
         }
     }
 

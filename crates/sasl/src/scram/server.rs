@@ -9,18 +9,18 @@ use super::credential::{ScramAccount, ScramKeys, sign};
 use super::message::{ClientFinal, ClientFirst};
 use crate::hash_counter;
 use crate::mechanism::ScramHash;
-use crate::server_error::Failure;
+use crate::server_error::CredentialError;
 
 /// Returns the account with a name, and one that looks like it for a name that doesn't exist.
-pub type AccountOf<'a> = &'a dyn Fn(ScramHash, &str) -> ScramAccount;
+pub type ScramAccountLookup<'a> = &'a dyn Fn(ScramHash, &str) -> ScramAccount;
 
 /// The accounts with which clients can log in.
 #[derive(Clone, Copy)]
-pub struct Accounts<'a> {
+pub struct ScramAccountSources<'a> {
     /// The accounts of users.
-    pub users: AccountOf<'a>,
+    pub users: ScramAccountLookup<'a>,
     /// The accounts of delegation tokens; `None` if the server has none.
-    pub delegated: Option<AccountOf<'a>>,
+    pub delegated: Option<ScramAccountLookup<'a>>,
 }
 
 /// The state of the server after its first message.
@@ -50,12 +50,12 @@ impl AwaitingClientProof {
         hash: ScramHash,
         message: &[u8],
         nonce: &str,
-        accounts: Accounts<'_>,
-    ) -> Result<(AwaitingClientProof, Vec<u8>), Failure> {
+        accounts: ScramAccountSources<'_>,
+    ) -> Result<(AwaitingClientProof, Vec<u8>), CredentialError> {
         let first = ClientFirst::parse(message)?;
         // An unknown name gets a made-up account, and fails only at the proof, as a wrong password does.
         let account = match first.has_token {
-            true => accounts.delegated.ok_or(Failure::DelegationToken)?(hash, &first.name),
+            true => accounts.delegated.ok_or(CredentialError::DelegationToken)?(hash, &first.name),
             false => (accounts.users)(hash, &first.name),
         };
         let nonce = format!("{}{nonce}", first.nonce);
@@ -76,7 +76,7 @@ impl AwaitingClientProof {
     }
 
     /// Handles the client's last message. Returns the name of the user and the server's last message.
-    pub fn finish(self, message: &[u8]) -> Result<(String, Vec<u8>), Failure> {
+    pub fn finish(self, message: &[u8]) -> Result<(String, Vec<u8>), CredentialError> {
         let last = ClientFinal::parse(message)?;
         let is_bound = last.channel_binding == self.gs2_header.as_bytes() && self.is_own_nonce(last.nonce);
         let signed = format!("{},{}", self.signed, last.without_proof);
@@ -84,11 +84,11 @@ impl AwaitingClientProof {
         let first = self.verify(&self.account.credential.keys, &signed, &last.proof);
         let second = self.verify(&self.account.second, &signed, &last.proof);
         let Some(keys) = first.or(second).filter(|_| is_bound) else {
-            return Err(Failure::Credentials { user: self.name });
+            return Err(CredentialError::Credentials { user: self.name });
         };
         // After the proof, so that only the owner of the password gets this error.
         if self.is_other {
-            return Err(Failure::OtherIdentity { user: self.name });
+            return Err(CredentialError::OtherIdentity { user: self.name });
         }
         let signature = sign(self.hash, &keys.server, signed.as_bytes());
         Ok((self.name, format!("v={}", STANDARD.encode(signature)).into_bytes()))

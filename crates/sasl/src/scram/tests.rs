@@ -4,14 +4,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use proptest::prelude::*;
 
-use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramLook};
-use super::server::{AccountOf, Accounts, AwaitingClientProof};
+use super::credential::{SALT_RANDOM_LEN, ScramAccount, ScramCredential, ScramKeys, ScramPublicParameters};
+use super::server::{AwaitingClientProof, ScramAccountLookup, ScramAccountSources};
 use super::{client, message};
 use crate::mechanism::{Mechanism, ScramHash};
 use crate::password::Password;
 use crate::plain::PlainUsers;
-use crate::server_error::Failure;
-use crate::{Client, ClientError, ClientStep, Login, NONCE_LEN, Proved, Server, ServerStep, Verifier};
+use crate::server_error::CredentialError;
+use crate::{
+    AuthenticatedUser, Client, ClientError, ClientStep, CredentialSources, Login, NONCE_LEN, Server, ServerStep,
+};
 
 const NONCE: &str = "rOprNGfwEbeRWgbNEkqO";
 const SERVER_NONCE: &str = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
@@ -77,8 +79,8 @@ struct TestAccounts {
 }
 
 /// Returns the accounts of a server without delegation tokens.
-fn users(users: AccountOf<'_>) -> Accounts<'_> {
-    Accounts { users, delegated: None }
+fn users(users: ScramAccountLookup<'_>) -> ScramAccountSources<'_> {
+    ScramAccountSources { users, delegated: None }
 }
 
 impl TestAccounts {
@@ -89,13 +91,14 @@ impl TestAccounts {
     }
 
     /// Lets a client log in. Returns the result of the server, and the error of the client if it ended the exchange.
-    fn login(&self, user: &str, password: &str) -> Result<Result<Proved, Failure>, ClientError> {
+    fn login(&self, user: &str, password: &str) -> Result<Result<AuthenticatedUser, CredentialError>, ClientError> {
         let account_of = |hash, name: &str| match name {
             "alice" => self.alice.clone(),
             _ => ScramAccount::of_nobody(hash, name, None, b"secret"),
         };
         let plain = PlainUsers::default();
-        let verifier = Verifier { plain: &plain, accounts: users(&account_of), tokens: None, keys: None, now_ms: 0 };
+        let verifier =
+            CredentialSources { plain: &plain, accounts: users(&account_of), tokens: None, keys: None, now_ms: 0 };
         let login = Login::Scram {
             hash: self.hash,
             user: user.to_owned(),
@@ -130,7 +133,7 @@ fn an_unknown_user_fails_like_a_wrong_password() {
             assert_eq!(accounts.login("alice", password).unwrap().unwrap().user, "alice");
         }
         for (user, password) in [("alice", "third"), ("bob", "first"), ("Alice", "first")] {
-            let failed = Failure::Credentials { user: user.to_owned() };
+            let failed = CredentialError::Credentials { user: user.to_owned() };
             assert_eq!(accounts.login(user, password), Ok(Err(failed)), "{user} {password}");
         }
     }
@@ -139,7 +142,7 @@ fn an_unknown_user_fails_like_a_wrong_password() {
 #[test]
 fn the_salt_of_an_unknown_user_looks_real_and_never_changes() {
     let of = |name: &str, hash, look, secret: &[u8]| ScramAccount::of_nobody(hash, name, look, secret).credential;
-    let look = |iterations, salt_len| Some(ScramLook { iterations, salt_len });
+    let look = |iterations, salt_len| Some(ScramPublicParameters { iterations, salt_len });
     let bob = |hash, look, secret: &[u8]| of("bob", hash, look, secret).salt;
     let (short, long) = (ScramHash::Sha256, ScramHash::Sha512);
     let like_kafkas = look(8192, None);
@@ -155,7 +158,7 @@ fn the_salt_of_an_unknown_user_looks_real_and_never_changes() {
     }
     assert_eq!((of("bob", short, like_kafkas, b"s").iterations, of("bob", short, None, b"s").iterations), (8192, 4096));
     assert_eq!([0, 16, 100].map(|len| bob(long, look(4096, Some(len)), b"s").len()), [0, 16, 100]);
-    assert_ne!(ScramLook::choice("bob", b"s"), ScramLook::choice("eve", b"s"));
+    assert_ne!(ScramPublicParameters::choice("bob", b"s"), ScramPublicParameters::choice("eve", b"s"));
 }
 
 /// Kafka's `ScramFormatter.secureRandomString` writes a number of 130 bits to the base 36.
@@ -200,7 +203,7 @@ fn a_replayed_or_changed_last_message_fails() {
     let (server, challenge) = begin("one", &format!("n,,{bare}"));
     let (last, _) = client::finish(accounts.hash, &password, (&bare, "abc"), &challenge).unwrap();
     assert!(server.finish(&last).is_ok());
-    let failed = Err(Failure::Credentials { user: "alice".to_owned() });
+    let failed = Err(CredentialError::Credentials { user: "alice".to_owned() });
     assert_eq!(begin("two", &format!("n,,{bare}")).0.finish(&last), failed, "a replay");
     assert_eq!(begin("one", &format!("y,,{bare}")).0.finish(&last), failed, "another header");
     assert_eq!(begin("one", &format!("n,a=bob,{bare}")).0.finish(&last), failed, "another identity in the header");

@@ -18,8 +18,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use sasl::jaas::LoginModule;
 use sasl::{
-    Accounts, Client, ClientStep, Jwks, Login, Mechanism, NONCE_LEN, Password, PlainUsers, Proved, SALT_RANDOM_LEN,
-    ScramAccount, ScramAddition, ScramCredential, ScramHash, Server, ServerStep, TokenRules, Verifier,
+    AuthenticatedUser, Client, ClientStep, CredentialSources, Jwks, JwtValidator, Login, Mechanism, NONCE_LEN,
+    Password, PlainUsers, SALT_RANDOM_LEN, ScramAccount, ScramAccountSources, ScramBootstrapUser, ScramCredential,
+    ScramHash, Server, ServerStep,
 };
 use serde_json::{Value, json};
 
@@ -71,7 +72,7 @@ fn claims() -> String {
 struct TestServer {
     plain: PlainUsers,
     accounts: [ScramAccount; 2],
-    rules: TokenRules,
+    rules: JwtValidator,
     keys: Jwks,
 }
 
@@ -83,7 +84,7 @@ impl TestServer {
         TestServer {
             plain: PlainUsers::new([("alice", PASSWORD)]),
             accounts: ScramHash::ALL.map(account),
-            rules: TokenRules {
+            rules: JwtValidator {
                 issuer: "issuer".to_owned(),
                 audiences: vec!["ottla".to_owned()],
                 user_claim: "sub".to_owned(),
@@ -102,9 +103,9 @@ impl TestServer {
                 _ => ScramAccount::of_nobody(hash, name, None, b"secret"),
             }
         };
-        let verifier = Verifier {
+        let verifier = CredentialSources {
             plain: &self.plain,
-            accounts: Accounts { users: &account_of, delegated: None },
+            accounts: ScramAccountSources { users: &account_of, delegated: None },
             tokens: Some(&self.rules),
             keys: Some(&self.keys),
             now_ms: NOW_MS,
@@ -113,7 +114,7 @@ impl TestServer {
     }
 
     /// Logs in with a token, and returns the result; `None` if it is refused.
-    fn accept_token(&self, token: &str) -> Option<Proved> {
+    fn accept_token(&self, token: &str) -> Option<AuthenticatedUser> {
         let message = messages::first("OAUTHBEARER", "", token);
         match self.accept(&mut server("OAUTHBEARER"), message.as_bytes())? {
             ServerStep::Done(proved) => Some(proved),
@@ -280,7 +281,7 @@ fn damaged_login_configurations_are_read_or_refused() {
             Ok(module) => read += usize::from(module.plain_users().len() == 2),
             Err(error) => assert!(!error.to_string().contains("nter"), "{error}"),
         }
-        let _ = String::from_utf8_lossy(&addition).parse::<ScramAddition>();
+        let _ = String::from_utf8_lossy(&addition).parse::<ScramBootstrapUser>();
     }
     assert!(run.cases() < 1_000 || read > run.cases() / 50, "only {read} configurations were read");
 }

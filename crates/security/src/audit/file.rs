@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
 
-use host::{Disk, File, Open};
+use host::{Disk, File, OpenMode};
 
 /// The largest number of lines that wait for the disk.
 const QUEUE: usize = 16 * 1024;
@@ -130,7 +130,7 @@ impl AuditFileWriter {
     /// Returns the open file with its size. Opens it first if necessary, readable only by its owner if it is new.
     fn file(&mut self) -> io::Result<&mut (File, u64)> {
         if self.open.is_none() {
-            let how = if self.disk.exists(&self.path)? { Open::ReadWrite } else { Open::CreatePrivate };
+            let how = if self.disk.exists(&self.path)? { OpenMode::ReadWrite } else { OpenMode::CreatePrivate };
             let file = self.disk.open(&self.path, how)?;
             let len = file.len()?;
             self.open = Some((file, len));

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use config::Config;
 use metadata::records::DelegationTokenRecord;
 use metadata::{DelegationTokens, Image};
-use sasl::{ScramAccount, ScramHash, TokenDigest, TokenSecret};
+use sasl::{DelegationTokenDigest, DelegationTokenSecret, ScramAccount, ScramHash};
 
 /// The name of the configuration key with the secret of all tokens.
 const SECRET: &str = "delegation.token.secret.key";
@@ -18,10 +18,10 @@ const SECRET: &str = "delegation.token.secret.key";
 /// them all.
 #[derive(Debug, Clone)]
 pub struct TokenSecrets {
-    secret: TokenSecret,
+    secret: DelegationTokenSecret,
     keys: HashMap<Arc<str>, Arc<TokenKeys>>,
     /// The ids of the tokens by the digests of their secrets.
-    ids: HashMap<TokenDigest, Arc<str>>,
+    ids: HashMap<DelegationTokenDigest, Arc<str>>,
 }
 
 /// The secret of a token, and the accounts with which clients log in that have the token.
@@ -35,7 +35,7 @@ impl TokenSecrets {
     /// Reads the secret from the settings, for a cluster without tokens; `None` if there is none, so that the node serves no tokens.
     pub fn of(config: &Config) -> Option<TokenSecrets> {
         let secret = config.originals.get(SECRET).filter(|secret| !secret.is_empty())?;
-        Some(TokenSecrets { secret: TokenSecret::new(secret), keys: HashMap::new(), ids: HashMap::new() })
+        Some(TokenSecrets { secret: DelegationTokenSecret::new(secret), keys: HashMap::new(), ids: HashMap::new() })
     }
 
     /// Returns the delegation of a cluster that has `tokens`. Computes only the secrets of new tokens.
@@ -43,7 +43,7 @@ impl TokenSecrets {
         let mut next = self.clone();
         for token in tokens.iter().filter(|token| !self.keys.contains_key(&token.token_id)) {
             let hmac = self.secret.hmac(&token.token_id);
-            next.ids.insert(TokenDigest::of(&hmac), Arc::clone(&token.token_id));
+            next.ids.insert(DelegationTokenDigest::of(&hmac), Arc::clone(&token.token_id));
             next.keys.insert(Arc::clone(&token.token_id), Arc::new(TokenKeys { hmac, accounts: Default::default() }));
         }
         // `keys` has all present tokens now, so any further entry is that of a removed one.
@@ -66,7 +66,7 @@ impl TokenSecrets {
 
     /// Returns the id of the token that has this secret; `None` if there is none.
     pub fn find(&self, hmac: &[u8]) -> Option<&Arc<str>> {
-        self.ids.get(&TokenDigest::of(hmac))
+        self.ids.get(&DelegationTokenDigest::of(hmac))
     }
 
     /// Returns the account with which a client logs in that has the token with this id. Without a valid token, no password fits.

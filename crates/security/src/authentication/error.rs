@@ -3,7 +3,7 @@
 use sasl::jaas::JaasError;
 
 /// The reason why a listener can't let clients log in, or why this node can't log in at others. The text says what to do.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum AuthenticationError {
     /// The listener has only Kafka's mechanism by default.
     #[error(
@@ -89,7 +89,7 @@ pub enum JwksSourceError {
     Unprotected,
     /// The settings for TLS in the login configuration are wrong.
     #[error("sasl.jaas.config: {0}")]
-    Tls(#[from] tls::TlsError),
+    Tls(#[from] net::outgoing::TlsError),
     /// The file or the server can't be read.
     #[error(transparent)]
     Read(#[from] std::io::Error),

@@ -10,7 +10,7 @@ use config::Config;
 use host::Disk;
 use net::outgoing::{Tls, TlsError, Url, fetch};
 use sasl::jaas::LoginModule;
-use sasl::{Jwks, Mechanism, TokenRules};
+use sasl::{Jwks, JwtValidator, Mechanism};
 use tokio::runtime::Builder;
 use tokio::sync::{oneshot, watch};
 use tokio::task::spawn_blocking;
@@ -60,7 +60,11 @@ pub struct JwksThread {
 
 impl JwksCache {
     /// Reads the settings for validating tokens at the listener `name`, and the keys if they are in a file.
-    pub fn open(disk: &Disk, config: &Config, name: &str) -> Result<(TokenRules, Arc<JwksCache>), AuthenticationError> {
+    pub fn open(
+        disk: &Disk,
+        config: &Config,
+        name: &str,
+    ) -> Result<(JwtValidator, Arc<JwksCache>), AuthenticationError> {
         let value = |key: &'static str| {
             let value = config.sasl_value(name, Mechanism::OauthBearer.name(), key).map(str::trim);
             value.filter(|value| !value.is_empty())
@@ -74,7 +78,7 @@ impl JwksCache {
                 None => Ok(default),
             };
         let audiences = needed("sasl.oauthbearer.expected.audience")?.split(',').map(|one| one.trim().to_owned());
-        let rules = TokenRules {
+        let rules = JwtValidator {
             issuer: needed("sasl.oauthbearer.expected.issuer")?.to_owned(),
             audiences: audiences.collect(),
             user_claim: value("sasl.oauthbearer.sub.claim.name").unwrap_or("sub").to_owned(),
@@ -132,7 +136,9 @@ impl JwksCache {
                     self.log_new(&keys);
                     (Some(Arc::new(keys)), self.refresh)
                 }
-                Err(reason) => (self.old_keys(&mut outage, &reason.to_string(), Instant::now()), self.refresh.min(PAUSE)),
+                Err(reason) => {
+                    (self.old_keys(&mut outage, &reason.to_string(), Instant::now()), self.refresh.min(PAUSE))
+                }
             };
             self.newest.send_modify(|newest| {
                 // The logins that have asked so far get the result of this attempt.
@@ -183,7 +189,11 @@ impl JwksCache {
 
 impl JwksSource {
     /// Checks the URL of the keys, and the settings for encrypted connections to it. Reads the keys if they are in a file.
-    fn open(disk: &Disk, url: &str, module: Option<LoginModule>) -> Result<(JwksSource, Option<Jwks>), JwksSourceError> {
+    fn open(
+        disk: &Disk,
+        url: &str,
+        module: Option<LoginModule>,
+    ) -> Result<(JwksSource, Option<Jwks>), JwksSourceError> {
         if let Some(path) = url.strip_prefix("file:") {
             let path = PathBuf::from(path.strip_prefix("//").unwrap_or(path));
             let keys = read_file(disk, &path)?;

@@ -10,7 +10,8 @@ use config::Config;
 use host::{Disk, Rng};
 use metadata::Image;
 use sasl::{
-    AccountOf, Failure, Mechanism, NONCE_LEN, PlainUsers, Proved, Server, ServerStep, TokenError, TokenRules, Verifier,
+    AuthenticatedUser, CredentialError, CredentialSources, JwtError, JwtValidator, Mechanism, NONCE_LEN,
+    PlainUsers, ScramAccountLookup, Server, ServerStep,
 };
 
 use super::delegation_tokens::{self, TokenSecrets};
@@ -38,7 +39,7 @@ pub struct SaslListener {
     pub mechanisms: Vec<Mechanism>,
     plain: PlainUsers,
     accounts: ScramAccounts,
-    tokens: Option<(TokenRules, Arc<JwksCache>)>,
+    tokens: Option<(JwtValidator, Arc<JwksCache>)>,
     /// The longest time of a session, for each of [`SaslListener::mechanisms`]; `None` for no limit.
     sessions_max: Vec<Option<Duration>>,
     /// The time between a failed login and the response to it.
@@ -227,11 +228,14 @@ impl SaslListener {
             Ok(ServerStep::Refuse(message, error)) => {
                 // Counted now, because many clients close the connection instead of acknowledging the message.
                 self.count(mechanism, |(_, failed)| failed);
-                if let (TokenError::Signature(_), Some((_, jwks)), false) = (&error, &self.tokens, exchange.has_waited)
-                {
+                if let (JwtError::Signature(_), Some((_, jwks)), false) = (&error, &self.tokens, exchange.has_waited) {
                     jwks.ask_soon();
                 }
-                Ok(SaslAnswer { message, refused: Some(failed(&Failure::Token(error))), ..SaslAnswer::default() })
+                Ok(SaslAnswer {
+                    message,
+                    refused: Some(failed(&CredentialError::Token(error))),
+                    ..SaslAnswer::default()
+                })
             }
             Ok(ServerStep::Done(proved)) => {
                 self.count(mechanism, |(done, _)| done);
@@ -270,10 +274,10 @@ impl SaslListener {
             Some(delegation) => delegation.account(facts.image, hash, id, facts.now_ms),
             None => account_of(hash, id),
         };
-        let delegated: Option<AccountOf<'_>> = facts.delegation.is_some().then_some(&delegated);
-        let verifier = Verifier {
+        let delegated: Option<ScramAccountLookup<'_>> = facts.delegation.is_some().then_some(&delegated);
+        let verifier = CredentialSources {
             plain: &self.plain,
-            accounts: sasl::Accounts { users: &account_of, delegated },
+            accounts: sasl::ScramAccountSources { users: &account_of, delegated },
             tokens: self.tokens.as_ref().map(|(rules, _)| rules),
             keys: keys.as_deref(),
             now_ms: facts.now_ms,
@@ -282,7 +286,7 @@ impl SaslListener {
         let step = exchange.server.accept(message, &verifier).map_err(|failure| LoginFailure {
             text: failure.text_for_client(mechanism, during),
             reason: failure.to_string(),
-            is_repeated: matches!(failure, Failure::Token(_)),
+            is_repeated: matches!(failure, CredentialError::Token(_)),
         })?;
         let ServerStep::Done(proved) = step else { return Ok(step) };
         // `on_behalf` first: the session's user is the owner of a delegation token, not the token's id.
@@ -290,7 +294,7 @@ impl SaslListener {
     }
 
     /// Returns the time after which a client must log in again; `None` for never.
-    fn lifetime(&self, mechanism: Mechanism, proved: &Proved, now_ms: i64) -> Option<Duration> {
+    fn lifetime(&self, mechanism: Mechanism, proved: &AuthenticatedUser, now_ms: i64) -> Option<Duration> {
         let at = self.mechanisms.iter().position(|other| *other == mechanism);
         let limit = at.and_then(|at| self.sessions_max[at]);
         let until_expiry = |expires_ms: i64| Duration::from_millis(u64::try_from(expires_ms - now_ms).unwrap_or(0));
@@ -312,18 +316,22 @@ impl SaslListener {
 }
 
 /// Returns the result of a login on behalf of a user, if the client has proved that it has a delegation token.
-fn on_behalf(proved: Proved, facts: LoginContext<'_>) -> Result<Proved, LoginFailure> {
+fn on_behalf(proved: AuthenticatedUser, facts: LoginContext<'_>) -> Result<AuthenticatedUser, LoginFailure> {
     if !proved.is_delegated {
         return Ok(proved);
     }
     let owner = delegation_tokens::owner(facts.image, &proved.user, facts.now_ms);
     let (user, expires_ms) =
         owner.ok_or_else(|| LoginFailure::disclosed("the delegation token has expired".to_owned()))?;
-    Ok(Proved { user, expires_ms: Some(expires_ms), ..proved })
+    Ok(AuthenticatedUser { user, expires_ms: Some(expires_ms), ..proved })
 }
 
 /// Checks that a client which renews its session is still the same user.
-fn check_renewal(before: Option<&LoginSession>, mechanism: Mechanism, proved: Proved) -> Result<Proved, LoginFailure> {
+fn check_renewal(
+    before: Option<&LoginSession>,
+    mechanism: Mechanism,
+    proved: AuthenticatedUser,
+) -> Result<AuthenticatedUser, LoginFailure> {
     match before {
         Some(before) if before.user != proved.user => {
             let text = format!(

@@ -4,10 +4,10 @@ use std::sync::{Mutex, PoisonError};
 
 use host::Rng;
 use metadata::Image;
-use metadata::image::CredentialLook;
+use metadata::image::ScramCredentialShape;
 use metadata::records::UserScramCredentialRecord;
 use record::Uuid;
-use sasl::{ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramLook};
+use sasl::{ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramPublicParameters};
 
 use super::settings::NodeLogin;
 
@@ -62,7 +62,7 @@ impl ScramAccounts {
     /// Returns the account that a user has by the cluster metadata, or one that looks like it.
     fn stored(&self, image: &Image, hash: ScramHash, user: &str) -> ScramAccount {
         let secret = self.secret(image);
-        let look = image.scram().look(hash.number(), ScramLook::choice(user, &secret)).map(look);
+        let look = image.scram().look(hash.number(), ScramPublicParameters::choice(user, &secret)).map(look);
         let nobody = ScramAccount::of_nobody(hash, user, look, &secret);
         let stored = image.scram().credential(user, hash.number()).map(|record| credential(record));
         stored.map_or(nobody, ScramAccount::new)
@@ -97,8 +97,8 @@ impl ScramAccounts {
     }
 }
 
-fn look(CredentialLook { iterations, salt_len }: CredentialLook) -> ScramLook {
-    ScramLook { iterations: u32::try_from(iterations).unwrap_or(0), salt_len }
+fn look(ScramCredentialShape { iterations, salt_len }: ScramCredentialShape) -> ScramPublicParameters {
+    ScramPublicParameters { iterations: u32::try_from(iterations).unwrap_or(0), salt_len }
 }
 
 /// Returns the credential in a record of the cluster metadata.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use config::{Config, JAAS};
-use net::outgoing::{Protection, Sasl, Tls};
+use net::outgoing::{ClientSecurity, Sasl, Tls};
 use sasl::jaas::{LoginModule, LoginSections};
 use sasl::{Mechanism, Password, PlainUsers, ScramCredential, ScramHash};
 
@@ -64,7 +64,7 @@ pub fn login_to(
     has_sasl: bool,
     given: Option<&NodeLogin>,
     tls: Option<Tls>,
-) -> Result<Protection, AuthenticationError> {
+) -> Result<ClientSecurity, AuthenticationError> {
     let sasl = match has_sasl {
         true => {
             let login = node_login(config, name, given)?;
@@ -73,7 +73,7 @@ pub fn login_to(
         }
         false => None,
     };
-    Ok(Protection { tls, sasl })
+    Ok(ClientSecurity { tls, sasl })
 }
 
 /// Returns the mechanisms of the listener `name`.

@@ -7,7 +7,7 @@ use config::key_for_listener;
 use host::{Clock, Disk};
 use metadata::decide::{ConfigChange, ConfigOperation};
 use metadata::{Image, Refusal};
-use net::outgoing::{Protection, Tls};
+use net::outgoing::{ClientSecurity, Tls};
 use record::BrokerId;
 
 use super::dynamic_configs::{ListenerConfigs, is_of_listener};
@@ -51,7 +51,7 @@ impl Certificates {
         let has_sasl = config.listeners.iter().any(|other| other.name == listener && other.has_sasl);
         // Without a login, this node can't ask others. The start of the node reports that if there are any.
         let protection = login_to(config, &listener, has_sasl, sources.login, tls.clone());
-        let protection = protection.unwrap_or(Protection { tls, sasl: None });
+        let protection = protection.unwrap_or(ClientSecurity { tls, sasl: None });
         let signing = CertificateSigner {
             disk: sources.disk.clone(),
             dir: config.log_dirs[0].join(DIR),

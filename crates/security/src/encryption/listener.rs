@@ -14,7 +14,7 @@ use tls::{ClientAuth, ReplaceError, Settings, Warning};
 use super::dynamic_configs::ListenerConfigs;
 use super::error::EncryptionError;
 use super::private_authority::PrivateAuthority;
-use super::settings::{self, CertificateFiles, CertificateSource, ServeTls};
+use super::settings::{self, CertificateFiles, CertificateSource, ServeCertificateOptions};
 use crate::authentication::NodeLogin;
 
 /// The encrypted listeners of a node, with the private certificate authority if they need it.
@@ -62,7 +62,7 @@ pub struct EncryptionSources<'a> {
     /// The settings of the node.
     pub config: &'a Config,
     /// The certificate that the options of `ottla serve` name (`--tls`, `--tls-cert`); `None` without these options.
-    pub serve: Option<&'a ServeTls>,
+    pub serve: Option<&'a ServeCertificateOptions>,
     /// The configs that clients have set at run time for single listeners of this broker.
     pub stored: &'a ListenerConfigs,
     /// The addresses on which the node listens, in the order of the config `listeners`.
@@ -146,11 +146,15 @@ impl Encryption {
     ) -> Result<CertificateSource, EncryptionError> {
         let settings = settings::configured(of.config, name)?;
         let anyone = match of.serve {
-            Some(ServeTls::Files { certificate, key }) => {
+            Some(ServeCertificateOptions::Files { certificate, key }) => {
                 let files = CertificateFiles { settings, certificate: certificate.clone(), key: key.clone() };
                 return Ok(CertificateSource::Files(files));
             }
-            Some(ServeTls::Private { anyone }) if !settings::has_keystore(&of.stored.apply(&settings, name)) => *anyone,
+            Some(ServeCertificateOptions::Private { anyone })
+                if !settings::has_keystore(&of.stored.apply(&settings, name)) =>
+            {
+                *anyone
+            }
             _ => return Ok(CertificateSource::Settings(settings)),
         };
         let is_set = of.config.listener_value(name, "ssl.client.auth").is_some();

@@ -8,17 +8,18 @@ use std::net::IpAddr;
 
 use metadata::Image;
 use net::outgoing::{Address, ConnectOptions, Connection};
-use quorum::Status;
-use tls::{Certificate, Name};
+use quorum::QuorumStatus;
+use tls::{Certificate, SubjectAltName};
 use tokio::task::JoinSet;
 
 /// Returns the addresses of brokers and controllers at which `certificate` could be in use, because it has their hosts.
-pub fn candidates(certificate: &Certificate, image: &Image, quorum: &Status) -> Vec<Address> {
+pub fn candidates(certificate: &Certificate, image: &Image, quorum: &QuorumStatus) -> Vec<Address> {
     let of_brokers = image.brokers().flat_map(|broker| broker.endpoints.iter());
     let of_brokers = of_brokers.filter(|at| at.security_protocol.is_encrypted()).map(|at| (&*at.host, at.port));
     let of_quorum = quorum.voters.iter().chain(&quorum.learners).flat_map(|replica| &replica.member.endpoints);
     let all: BTreeSet<(&str, u16)> = of_brokers.chain(of_quorum.map(|at| (&*at.host, at.port))).collect();
-    let name = |host: &str| host.parse::<IpAddr>().map_or_else(|_| Name::Dns(host.to_owned()), Name::Ip);
+    let name =
+        |host: &str| host.parse::<IpAddr>().map_or_else(|_| SubjectAltName::Dns(host.to_owned()), SubjectAltName::Ip);
     let named = all.into_iter().filter(|(host, _)| certificate.names.contains(&name(host)));
     named.map(|(host, port)| Address { host: host.to_owned(), port }).collect()
 }

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use config::{Config, Listener};
 use host::{Disk, absolute};
 use metadata::Image;
-use tls::{Authority, AuthorityError, ClientAuth, MemberCertificate, Settings};
+use tls::{Authority, AuthorityError, ClientAuth, IssuedNodeCertificate, Settings};
 use tokio::runtime::Builder;
 
 use super::signing_requests::{CertificateSigner, SigningError};
@@ -32,7 +32,7 @@ enum KeyLocation {
     /// The key in this node's directory, with which the node signs its certificate itself.
     Here(Box<Authority>),
     /// The key on another node of the cluster, which has signed this certificate.
-    Elsewhere(MemberCertificate),
+    Elsewhere(IssuedNodeCertificate),
 }
 
 impl PrivateAuthority {
@@ -46,7 +46,7 @@ impl PrivateAuthority {
     ) -> Result<PrivateAuthority, AuthorityError> {
         let dir = config.log_dirs[0].join(DIR);
         let names = certificate_names(&config.listeners, addresses);
-        let key = match MemberCertificate::find(disk, &dir)? {
+        let key = match IssuedNodeCertificate::find(disk, &dir)? {
             Some(own) => KeyLocation::Elsewhere(own),
             None => {
                 let authority = Authority::open(disk, &dir, now_ms)?;

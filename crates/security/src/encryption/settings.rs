@@ -11,7 +11,7 @@ use super::error::EncryptionError;
 
 /// The source of the certificate with which a broker encrypts its listeners without `ssl.*` settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ServeTls {
+pub enum ServeCertificateOptions {
     /// A private certificate authority, which the broker keeps in the first data directory (`--tls`).
     Private {
         /// `true` to accept clients without a certificate on every address (`--tls-anyone`). Otherwise they need a certificate on

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use host::Disk;
 use metadata::Image;
-use net::outgoing::{Address, CallError, ConnectOptions, Connection, Protection, Tls};
+use net::outgoing::{Address, CallError, ClientSecurity, ConnectOptions, Connection, Tls};
 use record::BrokerId;
-use tls::{Authority, AuthorityError, Certificate, CheckedRequest};
+use tls::{Authority, AuthorityError, Certificate, CheckedCertificateRequest};
 use wire::ErrorCode;
 use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
 
@@ -56,7 +56,7 @@ pub struct CertificateSigner {
 /// A checked request for the certificate of a node, with the authority that can sign it.
 pub struct PendingCertificate {
     authority: Authority,
-    request: CheckedRequest,
+    request: CheckedCertificateRequest,
     /// The options of connections that trust only the certificate which the request renews; `None` for an invitation.
     to_holder: Option<ConnectOptions>,
 }
@@ -116,12 +116,12 @@ fn to_holder(authority: &Authority, certificate: &Certificate) -> Result<Connect
     });
     let tls = tls.map_err(|error| SigningError::Unavailable(error.to_string()))?;
     // The node that has asked must get the result in its own time.
-    let options = connect_options(Protection { tls: Some(tls), sasl: None });
+    let options = connect_options(ClientSecurity { tls: Some(tls), sasl: None });
     Ok(ConnectOptions { connect_timeout: PATIENCE * 3 / 4, ..options })
 }
 
 /// Returns the options of connections over which a node asks for a certificate.
-pub fn connect_options(protection: Protection) -> ConnectOptions {
+pub fn connect_options(protection: ClientSecurity) -> ConnectOptions {
     ConnectOptions {
         client_id: "ottla-node".to_owned(),
         software: "ottla",

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use config::{Config, Sources};
+use config::{Config, StartupSources};
 use host::{Clock, Disk};
 use metadata::decide::{ConfigChange, ConfigOperation};
 use tls::Authority;
@@ -16,7 +16,12 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// Opens the encrypted listeners for `file`, the text of a configuration file, and for the certificate options `serve`. The
 /// listeners have these `addresses`, and the data directory is `/data`.
-fn open(disk: &Disk, file: &str, serve: Option<&ServeTls>, addresses: &[&str]) -> Result<Encryption, EncryptionError> {
+fn open(
+    disk: &Disk,
+    file: &str,
+    serve: Option<&ServeCertificateOptions>,
+    addresses: &[&str],
+) -> Result<Encryption, EncryptionError> {
     open_with(disk, file, serve, addresses, &ListenerConfigs::default()).map(|(encryption, _)| encryption)
 }
 
@@ -25,12 +30,13 @@ fn open(disk: &Disk, file: &str, serve: Option<&ServeTls>, addresses: &[&str]) -
 fn open_with(
     disk: &Disk,
     file: &str,
-    serve: Option<&ServeTls>,
+    serve: Option<&ServeCertificateOptions>,
     addresses: &[&str],
     stored: &ListenerConfigs,
 ) -> Result<(Encryption, Certificates), EncryptionError> {
     let file = Some(("server.properties".to_owned(), format!("log.dirs=/data\n{file}")));
-    let config = Config::load(&Sources { file, encrypt: serve.is_some(), ..Sources::default() }).unwrap().config;
+    let config =
+        Config::load(&StartupSources { file, encrypt: serve.is_some(), ..StartupSources::default() }).unwrap().config;
     let addresses: Vec<_> = addresses.iter().map(|address| address.parse().unwrap()).collect();
     let addresses = &addresses;
     let sources = EncryptionSources { disk, config: &config, serve, stored, addresses, now_ms: NOW_MS, login: None };
@@ -69,7 +75,7 @@ fn write_certificate(disk: &Disk, name: &str) {
 #[test]
 fn with_a_private_authority_only_network_addresses_demand_certificates_of_clients() {
     let text = |file: &str, anyone, address| {
-        let encryption = open(&disk(), file, Some(&ServeTls::Private { anyone }), &[address]).unwrap();
+        let encryption = open(&disk(), file, Some(&ServeCertificateOptions::Private { anyone }), &[address]).unwrap();
         encryption.listeners[0].as_ref().unwrap().to_string()
     };
     assert!(text("", false, "127.0.0.1:9092").starts_with("TLS, certificate until 2028-"));
@@ -81,7 +87,7 @@ fn with_a_private_authority_only_network_addresses_demand_certificates_of_client
 
 #[test]
 fn the_certificate_of_the_private_authority_has_all_names_and_outlives_restarts() {
-    let (disk, serve) = (disk(), ServeTls::Private { anyone: false });
+    let (disk, serve) = (disk(), ServeCertificateOptions::Private { anyone: false });
     let file = "listeners=PLAINTEXT://10.1.2.3:9092,LOCAL://localhost:9093\n\
                 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOCAL:PLAINTEXT\n\
                 advertised.listeners=PLAINTEXT://kafka.example.org:9092\n";
@@ -110,7 +116,7 @@ fn a_listener_without_a_certificate_is_refused_with_the_key_to_set() {
 fn changed_files_are_used_and_broken_ones_are_counted_once() {
     let disk = disk();
     write_certificate(&disk, "one.example.org");
-    let serve = ServeTls::Files { certificate: "/cert.pem".into(), key: "/key.pem".into() };
+    let serve = ServeCertificateOptions::Files { certificate: "/cert.pem".into(), key: "/key.pem".into() };
     let encryption = open(&disk, "", Some(&serve), &["127.0.0.1:9092"]).unwrap();
     let listener = encryption.listeners[0].as_ref().unwrap();
     let state = || {
@@ -215,7 +221,7 @@ fn changes_that_a_listener_cannot_use_are_refused_with_the_reason() {
 fn a_certificate_from_the_command_line_takes_precedence_over_configs() {
     let disk = disk_with_keystores();
     write_certificate(&disk, "one.example.org");
-    let serve = ServeTls::Files { certificate: "/cert.pem".into(), key: "/key.pem".into() };
+    let serve = ServeCertificateOptions::Files { certificate: "/cert.pem".into(), key: "/key.pem".into() };
     let set = changes(&[("ssl.ssl.keystore.location", Some("/two.pem"))]);
     let stored = ListenerConfigs::default().after(&set, false);
     let (encryption, certificates) = open_with(&disk, SSL, Some(&serve), &["0.0.0.0:9093"], &stored).unwrap();

@@ -9,7 +9,7 @@ use crate::segment::Segment;
 
 /// The settings of a topic that decide when its logs are compacted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CompactionRules {
+pub struct CompactionSettings {
     /// `min.compaction.lag.ms`: the time in milliseconds for which a record is not compacted.
     pub min_lag_ms: i64,
     /// `max.compaction.lag.ms`: the time in milliseconds after which a log is compacted, however little there is to do.
@@ -54,7 +54,7 @@ impl LogReader {
         &self,
         compacted_to: Option<Offset>,
         stable: Offset,
-        rules: &CompactionRules,
+        rules: &CompactionSettings,
         now: Timestamp,
     ) -> Result<DirtyPart, ReadError> {
         let (end, log_start, list) = (self.end(), self.log_start_offset(), self.segment_list());
@@ -85,7 +85,7 @@ impl LogReader {
 }
 
 /// Returns whether the segment has a record that is younger than `min.compaction.lag.ms`.
-fn is_young(segment: &Segment, rules: &CompactionRules, now: Timestamp) -> Result<bool, ReadError> {
+fn is_young(segment: &Segment, rules: &CompactionSettings, now: Timestamp) -> Result<bool, ReadError> {
     if rules.min_lag_ms <= 0 {
         return Ok(false);
     }
@@ -95,7 +95,7 @@ fn is_young(segment: &Segment, rules: &CompactionRules, now: Timestamp) -> Resul
 }
 
 /// Returns the number of milliseconds by which the first batch of the segment is older than `max.compaction.lag.ms`, or 0.
-fn overdue_ms(segment: &Segment, rules: &CompactionRules, now: Timestamp) -> i64 {
+fn overdue_ms(segment: &Segment, rules: &CompactionSettings, now: Timestamp) -> i64 {
     let cutoff = now.0.saturating_sub(rules.max_lag_ms.max(0));
     // Without a limit, no batch is read.
     if cutoff <= 0 {

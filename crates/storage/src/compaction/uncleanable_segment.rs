@@ -8,18 +8,18 @@ use crate::segment::Segment;
 
 /// The segment that kept a log from being compacted.
 #[derive(Clone, Debug)]
-pub struct Obstacle(Weak<Segment>);
+pub struct UncleanableSegment(Weak<Segment>);
 
-impl Obstacle {
+impl UncleanableSegment {
     /// Returns the segment of the log that has caused `error`; `None` if the cause is no segment.
-    pub fn of(error: &CompactionError, log: &LogReader) -> Option<Obstacle> {
+    pub fn of(error: &CompactionError, log: &LogReader) -> Option<UncleanableSegment> {
         let offset = match error {
             CompactionError::Damaged { segment, .. } => *segment,
             CompactionError::Records { base_offset, .. } => *base_offset,
             CompactionError::UnlistedAbort { marker } => *marker,
             CompactionError::GivenUp | CompactionError::StorageFull | CompactionError::Io(_) => return None,
         };
-        Some(Obstacle(Arc::downgrade(&log.segment_list().from(offset)[0])))
+        Some(UncleanableSegment(Arc::downgrade(&log.segment_list().from(offset)[0])))
     }
 
     /// Returns whether the log still has the segment as it was. The segment may have left the log, or have been cut or replaced.

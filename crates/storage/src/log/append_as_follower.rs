@@ -12,7 +12,7 @@
 
 use std::io::{self, IoSlice};
 
-use record::{Batch, BatchHeader, FinishedBatches, LeaderEpoch, Offset, Timestamp, TransactionMarker};
+use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp, TransactionMarker};
 
 use super::{AppendError, Log};
 use crate::files::{self, Durable};
@@ -20,7 +20,7 @@ use crate::log_position::LogPosition;
 
 /// The error of appending the batches of a leader.
 #[derive(Debug, thiserror::Error)]
-pub enum AppendFinishedError {
+pub enum AppendAsFollowerError {
     /// The first batch begins below the end of the log.
     #[error("the leader's batch begins at offset {base_offset}, but the log already ends at {log_end_offset}")]
     BelowEnd {
@@ -58,11 +58,11 @@ impl Log {
     ///
     /// # Errors
     /// After `StorageFull` the log ends where it did, or behind some of the batches.
-    pub fn append_finished(
+    pub fn append_as_follower(
         &mut self,
-        batches: &FinishedBatches<'_>,
+        batches: &ReplicatedBatches<'_>,
         now: Timestamp,
-    ) -> Result<(), AppendFinishedError> {
+    ) -> Result<(), AppendAsFollowerError> {
         self.dir.check().map_err(AppendError::from)?;
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return Ok(()) };
         self.check_order(&first)?;
@@ -90,15 +90,15 @@ impl Log {
     }
 
     /// Checks that a batch with the header `first` may follow the last one of the log.
-    fn check_order(&self, first: &BatchHeader) -> Result<(), AppendFinishedError> {
+    fn check_order(&self, first: &BatchHeader) -> Result<(), AppendAsFollowerError> {
         let BatchHeader { base_offset, partition_leader_epoch: epoch, .. } = *first;
         let (log_end_offset, latest) = (self.next_offset, self.epochs.latest());
         let is_empty = self.shared.log_start_offset() == log_end_offset;
         if base_offset < log_end_offset && !(is_empty && first.last_offset() >= log_end_offset) {
-            return Err(AppendFinishedError::BelowEnd { base_offset, log_end_offset });
+            return Err(AppendAsFollowerError::BelowEnd { base_offset, log_end_offset });
         }
         if epoch < latest {
-            return Err(AppendFinishedError::OldEpoch { base_offset, epoch, latest });
+            return Err(AppendAsFollowerError::OldEpoch { base_offset, epoch, latest });
         }
         Ok(())
     }
@@ -221,5 +221,5 @@ fn headers(batches: &[u8]) -> impl Iterator<Item = BatchHeader> + Clone {
 
 /// Returns the whole batches that lie one after the other in `batches`.
 fn whole_batches(batches: &[u8]) -> impl Iterator<Item = Batch<'_>> + Clone {
-    record::batches(batches).map(|batch| batch.expect("FinishedBatches has checked the batches"))
+    record::batches(batches).map(|batch| batch.expect("ReplicatedBatches has checked the batches"))
 }

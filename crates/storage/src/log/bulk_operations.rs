@@ -13,7 +13,7 @@ use record::Uuid;
 use super::{CloseError, Log};
 use crate::config::LogConfig;
 use crate::files::partition_metadata;
-use crate::log_dir::{LastStop, LogDir, LogDirFailed};
+use crate::log_dir::{LastShutdown, LogDir, LogDirFailed};
 use crate::recovery::{self, Durability, OpenError, RecoveredLog, RecoverySyncMode};
 
 /// The name, topic and settings of a log that is to be created.
@@ -54,7 +54,7 @@ impl LogDir {
     pub fn open_logs(
         self: &Arc<Self>,
         wanted: &[(String, Arc<LogConfig>)],
-        stop: LastStop,
+        stop: LastShutdown,
         threads: usize,
         progress: &(dyn Fn(OpenProgress) + Sync),
     ) -> Vec<Result<Log, OpenError>> {
@@ -232,7 +232,7 @@ impl LogDir {
         }
         match is_new {
             true => Ok(self.watch(recovery::create(self, &new.name, &new.config))?),
-            false => recovery::open(self, &new.name, &new.config, LastStop::Unknown, RecoverySyncMode::ByCaller),
+            false => recovery::open(self, &new.name, &new.config, LastShutdown::Unknown, RecoverySyncMode::ByCaller),
         }
     }
 }

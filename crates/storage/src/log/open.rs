@@ -6,7 +6,7 @@ use record::Uuid;
 
 use super::Log;
 use crate::config::LogConfig;
-use crate::log_dir::{LastStop, LogDir};
+use crate::log_dir::{LastShutdown, LogDir};
 use crate::recovery::{self, OpenError, RecoverySyncMode};
 
 impl Log {
@@ -27,16 +27,16 @@ impl Log {
         // The name of the log's directory is durable only after a sync of its parent.
         dir.watch(dir.disk().sync_dir(dir.path()))?;
         // An interrupted creation may have left segments, of which nothing is known.
-        Log::open(dir, name, config, LastStop::Unknown)
+        Log::open(dir, name, config, LastShutdown::Unknown)
     }
 
     /// Opens the log `name`. `stop` is the way in which the last process stopped, which decides how much of the log is verified:
-    /// almost nothing after [`LastStop::Clean`].
+    /// almost nothing after [`LastShutdown::Clean`].
     pub fn open(
         dir: &Arc<LogDir>,
         name: &str,
         config: impl Into<Arc<LogConfig>>,
-        stop: LastStop,
+        stop: LastShutdown,
     ) -> Result<Log, OpenError> {
         dir.check()?;
         let config = config.into();

@@ -16,14 +16,14 @@ use crate::producers::{SequenceCheck, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
 use crate::reader::aborted_transactions;
 use crate::reader::{LogReader, ReadOptions};
-use crate::transactions::{AbortedTransaction, Enrolment, StaleEnd, TransactionEnd, is_loss};
+use crate::transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, VerificationGuard, is_loss};
 
 /// The error of ending a transaction in a log.
 #[derive(Debug, thiserror::Error)]
 pub enum EndTransactionError {
     /// The marker is too late.
     #[error(transparent)]
-    Stale(#[from] StaleEnd),
+    Stale(#[from] StaleMarkerError),
     /// The marker could not be written.
     #[error(transparent)]
     Append(#[from] AppendError),
@@ -59,13 +59,13 @@ impl Log {
     ///
     /// # Errors
     /// The producer has a newer epoch.
-    pub fn begin_enrolment(
+    pub fn begin_verification(
         &mut self,
         producer_id: ProducerId,
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Result<Option<Enrolment>, SequenceError> {
+    ) -> Result<Option<VerificationGuard>, SequenceError> {
         match self.producers.epoch(producer_id) {
             Some(current) if epoch < current => Err(SequenceError::StaleEpoch { producer_id, epoch, current }),
             _ if self.producers.has_open_transaction(producer_id, epoch) => Ok(None),
@@ -75,25 +75,20 @@ impl Log {
 
     /// Lets a producer begin a transaction, because its coordinator knows that this log belongs to the transaction. Does nothing if
     /// the log got a marker of the producer since the verification began.
-    pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: Enrolment) {
+    pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: VerificationGuard) {
         self.verifications.confirm(producer_id, guard);
-    }
-
-    /// Calls [`Log::confirm_verification`].
-    pub fn enrol(&mut self, producer_id: ProducerId, guard: Enrolment) {
-        self.confirm_verification(producer_id, guard);
     }
 
     /// Checks that a producer may write to its transaction now: the log has the transaction already, or a place for it.
     ///
     /// # Errors
     /// The transaction has ended since the producer asked for it.
-    pub fn check_enrolled(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
+    pub fn check_verified(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> Result<(), SequenceError> {
         match self.producers.epoch(producer_id) {
             Some(current) if epoch < current => Err(SequenceError::StaleEpoch { producer_id, epoch, current }),
             _ if self.producers.has_open_transaction(producer_id, epoch) => Ok(()),
             _ if self.verifications.is_confirmed(producer_id, epoch) => Ok(()),
-            _ => Err(SequenceError::NotEnrolled { producer_id }),
+            _ => Err(SequenceError::NotVerified { producer_id }),
         }
     }
 
@@ -112,7 +107,7 @@ impl Log {
         // of such a batch.
         let is_new = self.producers.epoch(producer_id).is_none();
         match self.verifications.first_sequence(header) {
-            None => SequenceCheck::Rejected(SequenceError::NotEnrolled { producer_id }),
+            None => SequenceCheck::Rejected(SequenceError::NotVerified { producer_id }),
             Some(expected) if is_new && base_sequence > expected => {
                 SequenceCheck::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected })
             }

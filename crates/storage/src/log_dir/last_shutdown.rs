@@ -37,7 +37,7 @@ const STOPPED: &str = "stopped ";
 
 /// The way in which the last process that used a log directory stopped. It decides how much of the files recovery trusts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LastStop {
+pub enum LastShutdown {
     /// The last process stopped cleanly: it closed every log.
     Clean,
     /// The last process died, and the page cache with its writes still exists.
@@ -52,7 +52,7 @@ pub enum LastStop {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastDirUse {
     /// The way in which the last process stopped.
-    pub stop: LastStop,
+    pub stop: LastShutdown,
     /// The epoch of the broker that stopped cleanly; -1 if it didn't, or had none.
     pub broker_epoch: i64,
     /// `true` if the last user was another program than Ottla, such as Apache Kafka. Its logs may have gaps between their offsets
@@ -99,11 +99,11 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     let (is_closed, writer) = (mark.is_some(), LastWriter::read(session.as_deref()));
     let stop = match writer {
         // Kafka writes and removes the mark, too, so it counts whatever the session file says.
-        _ if is_closed => LastStop::Clean,
+        _ if is_closed => LastShutdown::Clean,
         // The same boot and the same mount: the page cache still has every write of the dead process.
-        LastWriter::Running(written) if cache.as_deref() == Some(written) => LastStop::ProcessCrash,
-        LastWriter::Running(_) | LastWriter::TakingOver => LastStop::PowerFailure,
-        LastWriter::Stopped(_) | LastWriter::Unknown => LastStop::Unknown,
+        LastWriter::Running(written) if cache.as_deref() == Some(written) => LastShutdown::ProcessCrash,
+        LastWriter::Running(_) | LastWriter::TakingOver => LastShutdown::PowerFailure,
+        LastWriter::Stopped(_) | LastWriter::Unknown => LastShutdown::Unknown,
     };
     let is_foreign = match writer {
         LastWriter::Running(_) => false,
@@ -119,17 +119,17 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
 pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<bool> {
     let is_trusted = match last.stop {
         // Another program has closed the logs, and this process hasn't seen them.
-        LastStop::Clean if last.is_foreign => note(disk, dir, FOREIGN).map(|()| false),
-        LastStop::Clean => trust(disk, dir).map(|()| true),
-        LastStop::ProcessCrash => Ok(true),
+        LastShutdown::Clean if last.is_foreign => note(disk, dir, FOREIGN).map(|()| false),
+        LastShutdown::Clean => trust(disk, dir).map(|()| true),
+        LastShutdown::ProcessCrash => Ok(true),
         // The name of a page cache would be wrong if this process were killed during recovery.
-        LastStop::PowerFailure => note(disk, dir, if last.is_foreign { FOREIGN } else { NO_CACHE }).map(|()| false),
-        LastStop::Unknown => forget(disk, dir).map(|()| false),
+        LastShutdown::PowerFailure => note(disk, dir, if last.is_foreign { FOREIGN } else { NO_CACHE }).map(|()| false),
+        LastShutdown::Unknown => forget(disk, dir).map(|()| false),
     };
     // Without the session file, for which a full disk has no room, only the next start takes longer.
     let is_trusted = is_trusted.or_else(|_| forget(disk, dir).map(|()| false))?;
     // The session file comes first. Without the mark, its `stopped` would mean that Kafka has run since.
-    if last.stop == LastStop::Clean {
+    if last.stop == LastShutdown::Clean {
         disk.remove_file(&dir.join(CLEAN_SHUTDOWN))?;
     }
     // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify nothing.

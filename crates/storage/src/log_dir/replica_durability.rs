@@ -22,7 +22,7 @@ const NAME: &str = ".ottla-replicas";
 
 /// The note that a broker with replicas leaves in a log directory for its next process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReplicasNote {
+pub struct ReplicaDurabilityNote {
     /// The epoch of the broker's registration; -1 if the note vouches for nothing.
     pub broker_epoch: i64,
     /// The topics of which a power failure takes no committed record.
@@ -56,18 +56,18 @@ impl SyncedTopics {
     }
 }
 
-impl ReplicasNote {
+impl ReplicaDurabilityNote {
     /// The note that vouches for no log.
-    pub(super) const VOID: ReplicasNote = ReplicasNote {
+    pub(super) const VOID: ReplicaDurabilityNote = ReplicaDurabilityNote {
         broker_epoch: -1,
         synced: SyncedTopics { by_default: false, exceptions: BTreeSet::new() },
         doubtful: BTreeSet::new(),
     };
 
     /// Reads the note in the log directory `dir`; `None` if there is none. A damaged one vouches for nothing.
-    pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicasNote>> {
+    pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicaDurabilityNote>> {
         let bytes = files::read_if_there(disk, &dir.join(NAME))?;
-        Ok(bytes.map(|bytes| ReplicasNote::decode(&bytes).unwrap_or(ReplicasNote::VOID)))
+        Ok(bytes.map(|bytes| ReplicaDurabilityNote::decode(&bytes).unwrap_or(ReplicaDurabilityNote::VOID)))
     }
 
     /// Replaces the note in the log directory `dir`, durably.
@@ -95,7 +95,7 @@ impl ReplicasNote {
         text
     }
 
-    fn decode(bytes: &[u8]) -> Option<ReplicasNote> {
+    fn decode(bytes: &[u8]) -> Option<ReplicaDurabilityNote> {
         let mut lines = std::str::from_utf8(bytes).ok()?.strip_prefix("0\n")?.strip_suffix('\n')?.lines();
         let broker_epoch = lines.next()?.strip_prefix("epoch ")?.parse().ok()?;
         let by_default = match lines.next()? {
@@ -113,7 +113,7 @@ impl ReplicasNote {
                 _ => return None,
             };
         }
-        Some(ReplicasNote { broker_epoch, synced: SyncedTopics { by_default, exceptions }, doubtful })
+        Some(ReplicaDurabilityNote { broker_epoch, synced: SyncedTopics { by_default, exceptions }, doubtful })
     }
 }
 
@@ -130,11 +130,11 @@ mod tests {
     #[test]
     fn a_note_is_read_as_it_was_written_and_a_damaged_one_is_not() {
         let doubtful = [(Uuid([3; 16]), PartitionIndex(12))].into();
-        let note = ReplicasNote { broker_epoch: 17, synced: topics(true, &[1, 2]), doubtful };
+        let note = ReplicaDurabilityNote { broker_epoch: 17, synced: topics(true, &[1, 2]), doubtful };
         let text = note.encode();
-        assert_eq!(ReplicasNote::decode(text.as_bytes()), Some(note));
+        assert_eq!(ReplicaDurabilityNote::decode(text.as_bytes()), Some(note));
         for damaged in ["", &text[..text.len() - 3], &text.replace("all", "al"), &text.replace("17", "x")] {
-            assert_eq!(ReplicasNote::decode(damaged.as_bytes()), None, "{damaged}");
+            assert_eq!(ReplicaDurabilityNote::decode(damaged.as_bytes()), None, "{damaged}");
         }
     }
 

@@ -46,7 +46,7 @@ fn a_failed_directory_is_not_marked_clean() {
     let failed: io::Result<()> = Err(io::ErrorKind::Other.into());
     dir.watch(failed).unwrap_err();
     assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
-    assert_eq!(dir.begin_session().unwrap(), LastStop::Unknown);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
 }
 
 #[test]
@@ -156,30 +156,34 @@ fn the_kind_of_the_last_stop_is_recognised() {
     let dir = |sim: SimDisk| LogDir::new(Disk::sim(sim), PathBuf::from("/data"));
     assert_eq!(
         dir(sim.clone()).begin_session().unwrap(),
-        LastStop::Unknown,
+        LastShutdown::Unknown,
         "no process has used the directory before"
     );
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastStop::Unknown, "recovery is not complete");
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Unknown, "recovery is not complete");
     dir(sim.clone()).recovery_is_complete().unwrap();
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastStop::ProcessCrash);
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastStop::ProcessCrash, "killed again at once");
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash, "killed again at once");
     for subset in sim.subsets(8) {
         let cut = sim.power_failure(subset);
-        assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastStop::PowerFailure);
+        assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::PowerFailure);
         assert_eq!(
             dir(cut.clone()).begin_session().unwrap(),
-            LastStop::PowerFailure,
+            LastShutdown::PowerFailure,
             "killed during the recovery after the cut"
         );
     }
     dir(sim.clone()).mark_clean_shutdown().unwrap();
     let cut = sim.power_failure(host::sim::SurvivingChanges::None);
-    assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastStop::Clean, "a clean stop survives a cut");
-    assert_eq!(dir(cut).begin_session().unwrap(), LastStop::ProcessCrash, "everything was durable");
-    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastStop::Clean);
+    assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::Clean, "a clean stop survives a cut");
+    assert_eq!(dir(cut).begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Clean);
     let failing = dir(sim.clone());
     let _ = failing.watch_sync::<()>(Err(io::ErrorKind::Other.into()));
-    assert_eq!(dir(sim).begin_session().unwrap(), LastStop::Unknown, "the cache is not trusted after a failed sync");
+    assert_eq!(
+        dir(sim).begin_session().unwrap(),
+        LastShutdown::Unknown,
+        "the cache is not trusted after a failed sync"
+    );
 }
 
 /// Tests that a start with the metadata log beside the partitions completes the recovery. Otherwise each later crash of the process
@@ -188,10 +192,10 @@ fn the_kind_of_the_last_stop_is_recognised() {
 fn the_metadata_log_is_no_log_that_has_to_be_opened() {
     let dir = std::sync::Arc::new(dir());
     dir.disk().create_dir_all(&dir.path().join("__cluster_metadata-0")).unwrap();
-    assert_eq!(dir.begin_session().unwrap(), LastStop::Unknown);
-    assert!(dir.open_logs(&[], LastStop::Unknown, 1, &|_| {}).is_empty());
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
+    assert!(dir.open_logs(&[], LastShutdown::Unknown, 1, &|_| {}).is_empty());
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.begin_session().unwrap(), LastStop::ProcessCrash);
+    assert_eq!(again.begin_session().unwrap(), LastShutdown::ProcessCrash);
 }
 
 #[test]
@@ -199,12 +203,12 @@ fn a_damaged_session_file_is_ignored() {
     let dir = dir();
     let session = dir.path().join(".ottla-session");
     for (text, stop) in [
-        ("0\nboot 17\n", LastStop::PowerFailure),
-        ("0\nnone\n", LastStop::PowerFailure),
-        ("", LastStop::Unknown),
-        ("0\n\n", LastStop::Unknown),
-        ("0\nboot 17", LastStop::Unknown),
-        ("1\nboot 17\n", LastStop::Unknown),
+        ("0\nboot 17\n", LastShutdown::PowerFailure),
+        ("0\nnone\n", LastShutdown::PowerFailure),
+        ("", LastShutdown::Unknown),
+        ("0\n\n", LastShutdown::Unknown),
+        ("0\nboot 17", LastShutdown::Unknown),
+        ("1\nboot 17\n", LastShutdown::Unknown),
     ] {
         dir.disk().write_atomic(&session, text.as_bytes()).unwrap();
         assert_eq!(dir.begin_session().unwrap(), stop, "{text:?}");
@@ -261,21 +265,21 @@ fn a_directory_that_kafka_has_used_since_is_recognized() {
     dir.mark_clean_shutdown().unwrap();
     let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign };
     let found = || last_use(dir.disk(), dir.path()).unwrap();
-    assert_eq!(found(), last(LastStop::Clean, 7, false));
+    assert_eq!(found(), last(LastShutdown::Clean, 7, false));
     let mark = dir.path().join(".kafka_cleanshutdown");
     dir.disk().remove_file(&mark).unwrap();
-    assert_eq!(found(), last(LastStop::Unknown, -1, true), "Kafka runs, or was killed");
+    assert_eq!(found(), last(LastShutdown::Unknown, -1, true), "Kafka runs, or was killed");
     dir.disk().write_atomic(&mark, br#"{"version":0,"brokerEpoch":9}"#).unwrap();
-    assert_eq!(found(), last(LastStop::Clean, 9, true));
+    assert_eq!(found(), last(LastShutdown::Clean, 9, true));
 
     dir.disk().write_atomic(&dir.path().join(LOG_START_OFFSETS), b"0\n1\nt 0 8\n").unwrap();
     let again = || LogDir::new(dir.disk().clone(), dir.path().to_owned());
     let (next, killed) = (again(), again());
-    assert_eq!(next.begin_session().unwrap(), LastStop::Clean);
+    assert_eq!(next.begin_session().unwrap(), LastShutdown::Clean);
     assert_eq!(next.log_start_offset("t-0").unwrap(), Offset(8), "Kafka's checkpoint counts");
     assert_eq!(next.last_broker_epoch(), 9);
-    assert_eq!(found(), last(LastStop::PowerFailure, -1, true), "killed before all logs were open");
-    assert_eq!(killed.begin_session().unwrap(), LastStop::PowerFailure);
+    assert_eq!(found(), last(LastShutdown::PowerFailure, -1, true), "killed before all logs were open");
+    assert_eq!(killed.begin_session().unwrap(), LastShutdown::PowerFailure);
     killed.recovery_is_complete().unwrap();
     assert!(!found().is_foreign);
 }

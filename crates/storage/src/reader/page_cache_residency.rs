@@ -13,7 +13,7 @@ use crate::segment::Segment;
 
 /// The size of a log, and the part of it that is in the page cache at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Residency {
+pub struct PageCacheResidency {
     /// The size of all segments of the log in bytes, without their indexes.
     pub bytes: u64,
     /// The number of bytes in the log's segments that are in the page cache.
@@ -54,10 +54,10 @@ impl LogReader {
     ///
     /// # Errors
     /// Those of [`LogReader::cached_bytes`], and an index that can't be read.
-    pub fn residency(&self) -> io::Result<Option<Residency>> {
+    pub fn residency(&self) -> io::Result<Option<PageCacheResidency>> {
         let end = self.end();
         let list = self.shared().segments.load();
-        let mut residency = Residency { bytes: 0, cached_bytes: 0, hot_from: end.offset };
+        let mut residency = PageCacheResidency { bytes: 0, cached_bytes: 0, hot_from: end.offset };
         let mut is_all = true;
         for segment in list.all().iter().rev() {
             let len = segment.bytes_before(end);

@@ -16,7 +16,7 @@ use siphasher::sip128::SipHasher24;
 
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
-use super::repair_options::RepairRun;
+use super::repair_options::RepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader};
 use crate::compaction::segment_reader::RECORD_LIMITS;
 
@@ -40,7 +40,7 @@ pub(super) struct ReplacementCounts {
 
 /// The search for the deleted keys of one damaged segment.
 pub(super) struct DeletedKeySearch<'a> {
-    pub(super) run: &'a RepairRun<'a>,
+    pub(super) run: &'a RepairOptions<'a>,
     pub(super) intact: IntactRecords<'a>,
     /// The offsets of the segment's lost records, in ascending order.
     pub(super) lost: &'a [Range<Offset>],
@@ -103,7 +103,7 @@ impl LastOffsetsByKey {
 
 impl ReplacementCounts {
     /// Counts the records that the other replica has at the offsets `lost`.
-    pub(super) fn count(run: &RepairRun<'_>, lost: &[Range<Offset>]) -> Result<ReplacementCounts, RepairError> {
+    pub(super) fn count(run: &RepairOptions<'_>, lost: &[Range<Offset>]) -> Result<ReplacementCounts, RepairError> {
         let mut counted = ReplacementCounts::default();
         for offsets in lost {
             counted.missing += u64::try_from(offsets.end - offsets.start).unwrap_or_default();

@@ -7,7 +7,7 @@ use std::ops::Range;
 use record::{BatchHeader, Offset, ProducerId};
 
 use super::error::RepairError;
-use super::repair_options::RepairRun;
+use super::repair_options::RepairOptions;
 use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
 use crate::compaction::segment_reader::SegmentBatchReader;
@@ -18,14 +18,14 @@ use crate::segment::Segment;
 /// The committed records of a log outside of its known damage.
 pub(super) struct IntactRecords<'a> {
     reader: &'a LogReader,
-    run: &'a RepairRun<'a>,
+    run: &'a RepairOptions<'a>,
     /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself may be lost.
     aborted: BTreeMap<(ProducerId, Offset), Offset>,
 }
 
 impl<'a> IntactRecords<'a> {
     /// Reads the indexes of the log's aborted transactions.
-    pub(super) fn of(reader: &'a LogReader, run: &'a RepairRun<'a>) -> Result<IntactRecords<'a>, CompactionError> {
+    pub(super) fn of(reader: &'a LogReader, run: &'a RepairOptions<'a>) -> Result<IntactRecords<'a>, CompactionError> {
         let start = reader.log_start_offset();
         let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..run.stable), ReadMode::MayBlock)?;
         let aborted = aborted.iter().map(|one| ((one.producer_id, one.first_offset), one.last_offset)).collect();

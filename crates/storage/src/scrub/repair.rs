@@ -11,7 +11,7 @@ use super::damage_survey::LostRecords;
 use super::deleted_keys::{DeletedKeySearch, LastOffsetsByKey, ReplacementCounts};
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
-use super::repair_options::RepairRun;
+use super::repair_options::RepairOptions;
 use super::replica_reader::unreadable;
 use super::restore_records::RecordRestorer;
 use crate::compaction::segment_reader::SegmentBatchReader;
@@ -35,7 +35,7 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) last_batches: &'a LastProducerBatches,
     pub(super) epochs: &'a LeaderEpochs,
-    pub(super) run: &'a RepairRun<'a>,
+    pub(super) run: &'a RepairOptions<'a>,
     /// The damaged segment.
     pub(super) segment: &'a Arc<Segment>,
     /// The base offset of the next segment.

@@ -9,7 +9,7 @@ use crate::transactions::AbortedTransaction;
 
 /// The circumstances of one repair.
 #[derive(Clone, Copy)]
-pub struct RepairRun<'a> {
+pub struct RepairOptions<'a> {
     /// The function that reads the records of another replica.
     pub replica: ReadReplica<'a>,
     /// The offset below which all records are committed and all transactions have ended. Nothing above it is repaired yet.

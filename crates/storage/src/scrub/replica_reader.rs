@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::Range;
 
-use record::{Batch, FinishedBatches, Offset, RecordError, StoredRecords, batches};
+use record::{Batch, Offset, RecordError, ReplicatedBatches, StoredRecords, batches};
 
 use super::error::RepairError;
 use super::repair_options::{ReadReplica, ReplicaRecords};
@@ -45,7 +45,7 @@ impl<'a> ReplicaBatchReader<'a> {
             _ => RepairError::Replica(error.to_string()),
         })?;
         let found =
-            FinishedBatches::check(&records.batches).map_err(|error| RepairError::Replica(error.to_string()))?;
+            ReplicatedBatches::check(&records.batches).map_err(|error| RepairError::Replica(error.to_string()))?;
         let Some(last) = found.last() else {
             // A compaction may have left nothing up to its end.
             let is_end = records.batches.is_empty() && records.end >= end;

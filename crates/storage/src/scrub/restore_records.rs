@@ -13,7 +13,7 @@ use record::{Batch, Offset};
 
 use super::abort_markers::AbortMarkers;
 use super::error::RepairError;
-use super::repair_options::RepairRun;
+use super::repair_options::RepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
 use crate::compaction::key_map::{KeyMap, KeyMapLimits};
 use crate::compaction::record_filter::{BatchDecision, MappedKeys, RecordFilter};
@@ -23,7 +23,7 @@ use crate::producers::LastProducerBatches;
 
 /// Writes lost records to the repaired segment.
 pub(super) struct RecordRestorer<'a> {
-    pub(super) run: &'a RepairRun<'a>,
+    pub(super) run: &'a RepairOptions<'a>,
     pub(super) last_batches: &'a LastProducerBatches,
     pub(super) log_start_offset: Offset,
     /// The offset up to which this log is compacted.
@@ -99,7 +99,11 @@ impl RecordRestorer<'_> {
 }
 
 /// Returns the rules for lost records in the compacted part of the log.
-fn filter<'m>(run: &RepairRun<'_>, last_batches: &'m LastProducerBatches, mapped: &'m MappedKeys) -> RecordFilter<'m> {
+fn filter<'m>(
+    run: &RepairOptions<'_>,
+    last_batches: &'m LastProducerBatches,
+    mapped: &'m MappedKeys,
+) -> RecordFilter<'m> {
     RecordFilter {
         mapped,
         now: run.now,

@@ -7,7 +7,7 @@ use host::{Disk, SimDisk};
 use record::Compression;
 
 use super::support::*;
-use crate::{AppendOutcome, LastStop, Log, LogDir, NewLog};
+use crate::{AppendOutcome, LastShutdown, Log, LogDir, NewLog};
 
 const LOGS: usize = 6;
 
@@ -43,12 +43,12 @@ fn the_mark_of_a_clean_stop_implies_that_all_records_are_durable() {
         for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(3)] {
             let cut = crashed.power_failure(subset);
             let dir = log_dir(&cut);
-            if dir.begin_session().unwrap() != LastStop::Clean {
+            if dir.begin_session().unwrap() != LastShutdown::Clean {
                 continue;
             }
             marked += 1;
             let wanted: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
-            for log in dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {}) {
+            for log in dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}) {
                 assert_eq!(read_all(&log.unwrap().reader()).unwrap(), expected(&batches(), 0));
             }
         }
@@ -62,7 +62,7 @@ fn closing_an_untouched_log_writes_nothing() {
     let dir = log_dir(&sim);
     assert!(dir.close_logs(written(&dir), 2).iter().all(Result::is_ok));
     let wanted: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
-    let logs = dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {});
+    let logs = dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {});
     let logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
     let before = sim.call_count(OpKind::Write);
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
@@ -86,7 +86,7 @@ fn a_power_failure_while_many_logs_are_deleted_leaves_each_under_one_of_its_name
     let logs = written(&dir);
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
     let wanted: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
-    let logs = dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect();
+    let logs = dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect();
     sim.forget_history();
     let deleted = dir.delete_logs(logs);
     assert!(deleted.iter().all(Result::is_ok));
@@ -111,7 +111,7 @@ fn closed(sim: &SimDisk) -> std::sync::Arc<LogDir> {
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
     dir.mark_clean_shutdown().unwrap();
     let dir = log_dir(sim);
-    assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
     dir
 }
 
@@ -123,7 +123,7 @@ fn producers_batches() -> Vec<Vec<u8>> {
 
 fn opened(dir: &std::sync::Arc<LogDir>) -> Vec<Log> {
     let wanted: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
-    dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect()
+    dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect()
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn after_a_clean_stop_opening_a_log_reads_none_of_its_files() {
         assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
         dir.mark_clean_shutdown().unwrap();
         dir = log_dir(&sim);
-        assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
+        assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
         dir.log_start_offset("none-0").unwrap();
         dir.recovery_point("none-0").unwrap();
     }

@@ -11,18 +11,18 @@ use host::SimDisk;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record::{
-    Batch, BatchBuilder, BatchHeader, Compression, DecompressionLimits, FinishedBatches, Offset, ProducerEpoch,
-    ProducerId, Timestamp,
+    Batch, BatchBuilder, BatchHeader, Compression, DecompressionLimits, Offset, ProducerEpoch, ProducerId,
+    ReplicatedBatches, Timestamp,
 };
 
 use super::support::*;
 use crate::{
-    AppendOutcome, CompactionError, CompactionMemory, CompactionOutcome, CompactionRules, CompactionRun, LastStop, Log,
-    LogConfig, LogReader,
+    AppendOutcome, CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, CompactionSettings,
+    LastShutdown, Log, LogConfig, LogReader,
 };
 
-pub(crate) const RULES: CompactionRules =
-    CompactionRules { min_lag_ms: 0, max_lag_ms: i64::MAX, delete_retention_ms: 1_000 };
+pub(crate) const RULES: CompactionSettings =
+    CompactionSettings { min_lag_ms: 0, max_lag_ms: i64::MAX, delete_retention_ms: 1_000 };
 pub(crate) const MEMORY: CompactionMemory =
     CompactionMemory { map_bytes: 1 << 20, load_factor: 0.9, buffer_bytes: 256 };
 
@@ -54,7 +54,7 @@ pub(crate) fn try_compact(
     if part.dirty_bytes == 0 {
         return Ok(None);
     }
-    let run = CompactionRun { part, rules: RULES, memory, now, secret: [3; 16], pace: &|_| Ok(()) };
+    let run = CompactionOptions { part, rules: RULES, memory, now, secret: [3; 16], pace: &|_| Ok(()) };
     log.compaction().run(&run).map(Some)
 }
 
@@ -173,7 +173,7 @@ fn small_segments_are_merged() {
     assert_eq!(files(&sim, ".log").len(), after);
     assert_eq!(files(&sim, "").len(), files(&sim, "").iter().filter(|path| !path.ends_with(".deleted")).count());
     log.close().unwrap();
-    let log = open(&sim, small(), LastStop::Clean);
+    let log = open(&sim, small(), LastShutdown::Clean);
     assert_eq!(
         records(&log.reader()).iter().rev().take(5).map(|(_, _, value)| value.clone().unwrap()).collect::<Vec<_>>(),
         ["99", "98", "97", "96", "95"]
@@ -223,7 +223,7 @@ fn in_transaction(producer: i64, sequence: i32, records: &[(&str, Option<&str>)]
 /// Appends batches as a follower does, because no client may send markers.
 fn copy(log: &mut Log, batches: &[Vec<u8>]) {
     let placed = expected(batches, log.reader().end().offset.0);
-    log.append_finished(&FinishedBatches::check(&bytes_of(&placed)).unwrap(), NOW).unwrap();
+    log.append_as_follower(&ReplicatedBatches::check(&bytes_of(&placed)).unwrap(), NOW).unwrap();
 }
 
 const COMMIT: u8 = 1;
@@ -288,7 +288,7 @@ fn kafka_3587_and_8764_each_compaction_gets_ahead() {
         let records: Vec<_> = records.iter().map(|key| (&**key, Some("v"))).collect();
         let placed = placed(&keyed(Compression::None, &records), base, EPOCH);
         base = placed.next + [0, 3, 1_000][index % 3];
-        log.append_finished(&FinishedBatches::check(&placed.bytes).unwrap(), NOW).unwrap();
+        log.append_as_follower(&ReplicatedBatches::check(&placed.bytes).unwrap(), NOW).unwrap();
     }
     log.flush().unwrap();
     let (mut compacted_to, before) = (Offset(0), records(&log.reader()));
@@ -309,13 +309,13 @@ fn kafka_20036_segments_far_apart_are_not_merged() {
     for base in [0, FAR - 10, FAR + 5, 3 * FAR, 3 * FAR + 2, 8 * FAR] {
         let placed =
             placed(&keyed(Compression::None, &[("same", Some("v")), (&base.to_string(), Some("v"))]), base, EPOCH);
-        log.append_finished(&FinishedBatches::check(&placed.bytes).unwrap(), NOW).unwrap();
+        log.append_as_follower(&ReplicatedBatches::check(&placed.bytes).unwrap(), NOW).unwrap();
     }
     begin_segment(&mut log);
     compact(&mut log, NOW.0);
     let offsets: Vec<i64> = records(&log.reader()).iter().map(|(offset, ..)| *offset).collect();
     assert_eq!(offsets, [1, FAR - 9, FAR + 6, 3 * FAR + 1, 3 * FAR + 3, 8 * FAR, 8 * FAR + 1]);
-    for stop in [LastStop::ProcessCrash, LastStop::PowerFailure, LastStop::Unknown] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure, LastShutdown::Unknown] {
         let log = open(&sim.fork_after_process_crash(), LogConfig::default(), stop);
         assert_eq!(records(&log.reader()).len(), 7, "{stop:?}");
         assert_eq!(log.damage(), []);
@@ -342,7 +342,7 @@ fn the_last_batch_of_a_producer_is_recognised_without_its_records() {
     for path in [files(&crashed, ".snapshot"), files(&crashed, ".windows")].concat() {
         host::Disk::sim(crashed.clone()).remove_file(&path).unwrap();
     }
-    let mut log = open(&crashed, LogConfig::default(), LastStop::PowerFailure);
+    let mut log = open(&crashed, LogConfig::default(), LastShutdown::PowerFailure);
     let outcomes = try_append(&mut log, &[of(1, 2, "2"), of(2, 0, "3"), of(1, 4, "4")]).unwrap();
     let known = |base_offset: i64| AppendOutcome::Duplicate { base_offset: Offset(base_offset), timestamp: NOW };
     assert_eq!(outcomes, [known(2), known(4), AppendOutcome::Appended { base_offset: Offset(7) }]);
@@ -365,7 +365,7 @@ proptest! {
             append(&mut log, &[builder.build()]);
         }
         compact(&mut log, NOW.0);
-        for log in [&log, &open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure)] {
+        for log in [&log, &open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure)] {
             let (reader, batches) = (log.reader(), read_all(&log.reader()).unwrap());
             let (times, end) = (record_times(&batches), reader.end().offset);
             for timestamp in 0..52 {
@@ -427,7 +427,7 @@ fn readers_and_appends_go_on_while_the_log_is_compacted() {
             let (dir, reader) = (std::sync::Arc::clone(lock().dir()), &reader);
             let part = reader.dirty_part(dir.compacted_to(NAME).unwrap(), reader.end().offset, &RULES, NOW).unwrap();
             let run =
-                CompactionRun { part, rules: RULES, memory: MEMORY, now: NOW, secret: [9; 16], pace: &|_| Ok(()) };
+                CompactionOptions { part, rules: RULES, memory: MEMORY, now: NOW, secret: [9; 16], pace: &|_| Ok(()) };
             compaction.run(&run).unwrap();
         }
         is_done.store(true, Ordering::Relaxed);

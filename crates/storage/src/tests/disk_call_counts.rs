@@ -5,7 +5,7 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, LeaderEpoch, Offset};
 
 use super::support::*;
-use crate::{AppendOutcome, AppendOutcomes, LastStop, Log, LogConfig};
+use crate::{AppendOutcome, AppendOutcomes, LastShutdown, Log, LogConfig};
 
 const CHANGES: [OpKind; 6] =
     [OpKind::Write, OpKind::SetLen, OpKind::Rename, OpKind::Remove, OpKind::Sync, OpKind::SyncDir];
@@ -43,7 +43,7 @@ fn a_start_after_a_process_crash_writes_nothing_after_a_short_replay() {
     let mut wanted: Vec<_> = vec![(NAME.to_owned(), config.clone())];
     // The other logs make this one of many, which are opened in another way.
     wanted.extend((0..5).map(|index| (format!("away-{index}"), config.clone())));
-    let log = dir.open_logs(&wanted, LastStop::ProcessCrash, 1, &|_| {}).remove(0).unwrap();
+    let log = dir.open_logs(&wanted, LastShutdown::ProcessCrash, 1, &|_| {}).remove(0).unwrap();
     let away = 2 * 5;
     assert_eq!(calls(&crashed, &CHANGES), before.0, "there is nothing to repair");
     let opens = crashed.call_count(OpKind::Open) - before.1;
@@ -62,15 +62,15 @@ fn the_replay_after_a_second_crash_is_bounded() {
         |range: std::ops::Range<i64>| range.map(|n| batch(Compression::None, &[NOW.0 + n], 1_000)).collect::<Vec<_>>();
     append(&mut log, &plain(0..900));
     drop(log);
-    drop(open(&sim, config.clone(), LastStop::ProcessCrash));
+    drop(open(&sim, config.clone(), LastShutdown::ProcessCrash));
     assert!(files(&sim, ".snapshot").is_empty(), "less than a MiB");
-    append(&mut open(&sim, config.clone(), LastStop::ProcessCrash), &plain(900..1_000));
-    let mut log = open(&sim, config.clone(), LastStop::ProcessCrash);
+    append(&mut open(&sim, config.clone(), LastShutdown::ProcessCrash), &plain(900..1_000));
+    let mut log = open(&sim, config.clone(), LastShutdown::ProcessCrash);
     assert_eq!(files(&sim, ".snapshot").len(), 1, "more than a MiB");
     append(&mut log, &[sequenced(7, 0, 1, 1)]);
     let second = sim.fork_after_process_crash();
     let before = second.call_count(OpKind::Read);
-    let mut log = open(&second, config, LastStop::ProcessCrash);
+    let mut log = open(&second, config, LastShutdown::ProcessCrash);
     let reads = second.call_count(OpKind::Read) - before;
     assert!(reads < 50, "{reads} reads: the headers before the snapshot are not read");
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1), sequenced(7, 0, 2, 1)]).unwrap();
@@ -81,18 +81,18 @@ fn the_replay_after_a_second_crash_is_bounded() {
 #[test]
 fn a_small_log_without_producers_is_closed_without_a_snapshot_and_opened_as_it_is() {
     let sim = one_batch();
-    open(&sim, LogConfig::default(), LastStop::ProcessCrash).close().unwrap();
+    open(&sim, LogConfig::default(), LastShutdown::ProcessCrash).close().unwrap();
     assert!(files(&sim, ".snapshot").is_empty() && files(&sim, ".windows").is_empty());
     let dir = log_dir(&sim);
     let before = calls(&sim, &CHANGES);
-    let mut log = Log::open(&dir, NAME, LogConfig::default(), LastStop::Clean).unwrap();
+    let mut log = Log::open(&dir, NAME, LogConfig::default(), LastShutdown::Clean).unwrap();
     assert_eq!(calls(&sim, &CHANGES), before, "it was closed");
     assert_eq!(log.producers(), &crate::producers::ProducerStates::default());
     append(&mut log, &[sequenced(7, 0, 0, 1)]);
     log.close().unwrap();
     assert_eq!(files(&sim, ".snapshot").len(), 1, "a producer is known");
     let cut = sim.power_failure(SurvivingChanges::None);
-    let mut log = open(&cut, LogConfig::default(), LastStop::Clean);
+    let mut log = open(&cut, LogConfig::default(), LastShutdown::Clean);
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Duplicate { base_offset: Offset(2), timestamp: NOW }]);
 }
@@ -101,7 +101,7 @@ fn a_small_log_without_producers_is_closed_without_a_snapshot_and_opened_as_it_i
 fn a_log_that_was_never_written_is_opened_and_closed_without_a_change() {
     let sim = SimDisk::new();
     create(&sim, LogConfig::default()).close().unwrap();
-    for stop in [LastStop::Clean, LastStop::ProcessCrash] {
+    for stop in [LastShutdown::Clean, LastShutdown::ProcessCrash] {
         let copy = sim.fork_after_process_crash();
         let before = calls(&copy, &[OpKind::Write, OpKind::Rename, OpKind::Remove]);
         open(&copy, LogConfig::default(), stop).close().unwrap();
@@ -120,7 +120,7 @@ fn the_first_append_of_an_epoch_waits_for_no_sync() {
     assert_eq!(calls(&sim, &syncs), before);
     let wanted = ends_of_epochs(&log);
     drop(log);
-    assert_eq!(ends_of_epochs(&open(&sim, LogConfig::default(), LastStop::ProcessCrash)), wanted);
+    assert_eq!(ends_of_epochs(&open(&sim, LogConfig::default(), LastShutdown::ProcessCrash)), wanted);
 }
 
 /// The leader epochs that an old checkpoint lacks are restored from the batches. A power failure may keep such a checkpoint
@@ -142,12 +142,12 @@ fn epochs_missing_in_the_checkpoint_are_restored_from_the_batches() {
         let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
         file.set_len(0).unwrap();
         file.write_all_at(older.as_bytes(), 0).unwrap();
-        assert_eq!(ends_of_epochs(&open(&copy, small(), LastStop::PowerFailure)), wanted, "{older:?}");
-        assert_eq!(ends_of_epochs(&open(&copy, small(), LastStop::Clean)), wanted, "{older:?} was repaired");
+        assert_eq!(ends_of_epochs(&open(&copy, small(), LastShutdown::PowerFailure)), wanted, "{older:?}");
+        assert_eq!(ends_of_epochs(&open(&copy, small(), LastShutdown::Clean)), wanted, "{older:?} was repaired");
     }
     for subset in sim.subsets(20) {
         let cut = sim.power_failure(subset);
-        let log = open(&cut, small(), LastStop::PowerFailure);
+        let log = open(&cut, small(), LastShutdown::PowerFailure);
         assert_eq!(ends_of_epochs(&log), wanted, "all batches were durable");
     }
 }

@@ -11,7 +11,7 @@ use record::{Compression, Offset, Timestamp};
 use super::support::*;
 use crate::segment::Segment;
 use crate::shared_log::SharedLog;
-use crate::{LastStop, Log, LogDir, LogReader, ReadError};
+use crate::{LastShutdown, Log, LogDir, LogReader, ReadError};
 
 fn batches() -> Vec<Vec<u8>> {
     (0..30).map(|time| batch(Compression::None, &[time, time + 5], 60)).collect()
@@ -46,10 +46,10 @@ fn retire_first(sim: &SimDisk, reader: &LogReader) -> Vec<PathBuf> {
 
 #[test]
 fn an_idle_log_has_no_open_files() {
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let sim = SimDisk::new();
         let log = written(&sim);
-        if stop == LastStop::Clean {
+        if stop == LastShutdown::Clean {
             log.close().unwrap()
         } else {
             drop(log)
@@ -86,7 +86,7 @@ fn a_log_works_with_a_single_open_file() {
     slice.read_into(&mut bytes).unwrap();
     assert!(bytes.starts_with(first), "a slice keeps its file");
     log.close().unwrap();
-    let log = Log::open(&dir, NAME, small(), LastStop::Clean).unwrap();
+    let log = Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches(), 0));
 }
 
@@ -102,7 +102,7 @@ fn a_flush_covers_what_was_written_through_descriptors_that_are_closed() {
     log.flush().unwrap();
     let after_power_failure = sim.power_failure(sim.subsets(0).next().unwrap());
     assert_eq!(
-        read_all(&open(&after_power_failure, small(), LastStop::PowerFailure).reader()).unwrap(),
+        read_all(&open(&after_power_failure, small(), LastShutdown::PowerFailure).reader()).unwrap(),
         expected(&batches(), 0)
     );
 }
@@ -132,7 +132,7 @@ fn a_reader_of_a_deleted_log_never_reads_the_next_one_of_that_name() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     written(&sim).close().unwrap();
-    let log = Log::open(&dir, NAME, small(), LastStop::Clean).unwrap();
+    let log = Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     let reader = log.reader();
     let path = log.mark_deleted().unwrap();
     let mut next = Log::create(&dir, NAME, record::Uuid([8; 16]), small()).unwrap();
@@ -199,7 +199,7 @@ fn opening_an_untouched_log_again_opens_few_files() {
     dir.log_start_offset(NAME).unwrap();
     dir.recovery_point(NAME).unwrap();
     let before = sim.call_count(OpKind::Open);
-    Log::open(&dir, NAME, small(), LastStop::Clean).unwrap();
+    Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     let opened = sim.call_count(OpKind::Open) - before;
     assert!(opened <= 6, "{opened}");
 }

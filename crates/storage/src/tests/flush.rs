@@ -5,7 +5,7 @@ use host::{Disk, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
 use super::support::*;
-use crate::{CloseError, LastStop, LogConfig};
+use crate::{CloseError, LastShutdown, LogConfig};
 
 fn one() -> Vec<Vec<u8>> {
     vec![batch(Compression::None, &[1, 2], 40)]
@@ -31,7 +31,7 @@ fn a_flush_publishes_what_was_appended_before_it_began() {
     assert_eq!((visible(1), visible(2)), (Offset(2), Offset(4)));
     let cut = sim.power_failure(SurvivingChanges::None);
     assert_eq!(
-        read_all(&open(&cut, LogConfig::default(), LastStop::PowerFailure).reader()).unwrap(),
+        read_all(&open(&cut, LogConfig::default(), LastShutdown::PowerFailure).reader()).unwrap(),
         expected(&one(), 0)
     );
 }
@@ -78,7 +78,8 @@ fn a_flush_covers_the_segments_that_were_sealed_and_the_names_of_new_ones() {
     log.flush().unwrap();
     assert!(!log.has_unflushed_roll());
     let found =
-        read_all(&open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure).reader()).unwrap();
+        read_all(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure).reader())
+            .unwrap();
     assert_eq!(found, expected(&batches, 0));
 }
 

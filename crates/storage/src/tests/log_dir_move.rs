@@ -8,7 +8,7 @@ use host::{Disk, SimDisk};
 use record::{Compression, Offset};
 
 use super::support::*;
-use crate::{FutureLog, LastStop, LeftoverDir, LeftoverKind, Log, LogDir};
+use crate::{FutureLog, LastShutdown, LeftoverDir, LeftoverKind, Log, LogDir};
 
 fn other_dir(sim: &SimDisk) -> Arc<LogDir> {
     let disk = Disk::sim(sim.clone());
@@ -81,7 +81,7 @@ fn a_log_moves_while_it_is_written() {
     let base = append(&mut log, &more);
     all.extend(expected(&more, base.0));
     log.close().unwrap();
-    let log = Log::open(&other_dir(&sim), NAME, small(), LastStop::Clean).unwrap();
+    let log = Log::open(&other_dir(&sim), NAME, small(), LastShutdown::Clean).unwrap();
     assert_eq!(read_all(&log.reader()).unwrap(), from_start(&all, start));
 }
 
@@ -90,14 +90,14 @@ fn a_log_opened_while_a_directory_is_missing_is_marked_once() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
-    drop(Log::open(&dir, NAME, small(), LastStop::Clean).unwrap());
+    drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
     assert!(!dir.was_moved_here(NAME).unwrap(), "no directory is missing");
     dir.claim_logs();
-    let log = Log::open(&dir, NAME, small(), LastStop::Unknown).unwrap();
+    let log = Log::open(&dir, NAME, small(), LastShutdown::Unknown).unwrap();
     assert!(log_dir(&sim.power_failure(SurvivingChanges::None)).was_moved_here(NAME).unwrap());
     drop(log);
     let creations = sim.call_count(OpKind::SyncDir);
-    drop(Log::open(&dir, NAME, small(), LastStop::Clean).unwrap());
+    drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
     assert_eq!(sim.call_count(OpKind::SyncDir), creations, "the mark is there");
 }
 
@@ -108,7 +108,7 @@ fn a_log_that_cannot_be_marked_is_not_opened() {
     written(&dir).0.close().unwrap();
     dir.claim_logs();
     sim.inject(Fault::next(OpKind::SyncDir, InjectedFailure::Io));
-    assert!(Log::open(&dir, NAME, small(), LastStop::Clean).is_err() && dir.failed());
+    assert!(Log::open(&dir, NAME, small(), LastShutdown::Clean).is_err() && dir.failed());
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
                 }
                 (false, false) => panic!("the log is lost"),
             };
-            let log = Log::open(&counts, NAME, small(), LastStop::PowerFailure).unwrap();
+            let log = Log::open(&counts, NAME, small(), LastShutdown::PowerFailure).unwrap();
             let found = read_all(&log.reader()).unwrap();
             let durable = from_start(&durable, log.reader().log_start_offset());
             assert_eq!(log.reader().log_start_offset(), Offset(3));
@@ -204,7 +204,7 @@ fn a_failed_move_leaves_the_log_in_use_where_it_was() {
                 (None, Ok(_)) => other_dir(&other),
                 (error, Err(_)) => panic!("{kind:?} {after}: no log is in use ({error:?})"),
             };
-            let log = Log::open(&counts, NAME, small(), LastStop::Unknown).unwrap();
+            let log = Log::open(&counts, NAME, small(), LastShutdown::Unknown).unwrap();
             assert_eq!(read_all(&log.reader()).unwrap(), from_start(&all, Offset(3)), "{kind:?} {after}");
         }
     }
@@ -225,7 +225,8 @@ fn the_durable_end_after_a_failed_move_survives_a_power_failure() {
     assert!(replaced.error.is_some());
     let durable = replaced.log.unwrap().reader().durable_end().offset;
     let log =
-        Log::open(&log_dir(&sim.power_failure(SurvivingChanges::None)), NAME, small(), LastStop::PowerFailure).unwrap();
+        Log::open(&log_dir(&sim.power_failure(SurvivingChanges::None)), NAME, small(), LastShutdown::PowerFailure)
+            .unwrap();
     assert_eq!(log.reader().end().offset, durable);
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use host::SimDisk;
-use record::FinishedBatches;
+use record::ReplicatedBatches;
 
 use super::support::*;
 use super::transactions::{transactional, verify_transaction};
@@ -45,7 +45,7 @@ fn producers_beyond_the_limit_are_forgotten_by_leaders_and_followers() {
     let other_dir = full_dir();
     let mut follower = log_in(&other_dir);
     for batch in read_all(&log.reader()).unwrap() {
-        follower.append_finished(&FinishedBatches::check(&batch.bytes).unwrap(), NOW).unwrap();
+        follower.append_as_follower(&ReplicatedBatches::check(&batch.bytes).unwrap(), NOW).unwrap();
     }
     assert_eq!(ids(&follower), ids(&log));
     drop(log);

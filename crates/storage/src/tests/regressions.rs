@@ -8,7 +8,7 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, Compression, Offset, Timestamp, Uuid};
 
 use super::support::*;
-use crate::{AppendOutcome, LastStop, Log, LogConfig, LogDir};
+use crate::{AppendOutcome, LastShutdown, Log, LogConfig, LogDir};
 
 fn at(times: &[i64]) -> Vec<Vec<u8>> {
     times.iter().map(|time| batch(Compression::None, &[*time, *time], 40)).collect()
@@ -36,7 +36,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             append(&mut log, &at(&[1; 3]));
             log.flush().unwrap();
             drop(log);
-            let log = open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure);
+            let log = open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure);
             assert_eq!(read_all(&log.reader()).unwrap(), expected(&at(&[1; 3]), 0), "{failure:?} {nth}");
         }
     }
@@ -77,7 +77,7 @@ fn records_behind_a_removed_segment_expire_with_it() {
     let mut log = create(&sim, config.clone());
     append(&mut log, &at(&[1; 20]));
     log.close().unwrap();
-    let mut log = open(&sim, config.clone(), LastStop::Clean);
+    let mut log = open(&sim, config.clone(), LastShutdown::Clean);
     Disk::sim(sim.clone()).remove_file(&files(&sim, ".log")[1]).unwrap();
     let reader = log.reader();
     let end = reader.end().offset;
@@ -105,7 +105,7 @@ fn a_power_failure_during_a_roll_leaves_no_damage() {
     drop(log);
     let cut = sim.power_failure(SurvivingChanges::None);
     for _ in 0..2 {
-        let mut log = open(&cut, small(), LastStop::PowerFailure);
+        let mut log = open(&cut, small(), LastShutdown::PowerFailure);
         assert!(log.damage().is_empty());
         assert_eq!(read_all(&log.reader()).unwrap()[..2], expected(&at(&[1; 2]), 0));
         let end = log.reader().end().offset;
@@ -135,7 +135,7 @@ fn a_batch_inside_a_torn_record_is_no_batch_of_the_log() {
             true => file.write_all_at(&[0; 100], torn_at).unwrap(),
             false => file.set_len(torn_at).unwrap(),
         }
-        let log = open(&sim, config.clone(), LastStop::PowerFailure);
+        let log = open(&sim, config.clone(), LastShutdown::PowerFailure);
         assert_eq!((log.reader().end().offset, log.damage()), (Offset(4), vec![]), "zeros: {zeros}");
     }
 }
@@ -221,7 +221,7 @@ fn a_start_reads_few_headers_to_restore_the_producers() {
     assert_eq!(files(&sim, ".snapshot").len(), 1, "the snapshot before is removed");
     append(&mut log, &[sequenced(7, 0, 3, 1)]);
     let crashed = sim.fork_after_process_crash();
-    let mut log = open(&crashed, config, LastStop::ProcessCrash);
+    let mut log = open(&crashed, config, LastShutdown::ProcessCrash);
     let read = crashed.call_count(OpKind::Read);
     assert!(read < 140, "{read} reads for three times 140 batches");
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1), sequenced(7, 0, 4, 1)]).unwrap();
@@ -272,7 +272,7 @@ fn zeros_inside_a_sector_end_no_log() {
     drop(log);
     let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[0; 70], 2 * batches[0].len() as u64).unwrap();
-    let log = open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure);
+    let log = open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure);
     assert_eq!((log.damage().len(), log.reader().end().offset), (1, Offset(40)));
     let served = (6..40).filter(|offset| read_batch(&log.reader(), Offset(*offset)).unwrap().is_some());
     assert_eq!(served.count(), 34);

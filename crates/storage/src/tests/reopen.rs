@@ -4,17 +4,17 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, Uuid};
 
 use super::support::*;
-use crate::{AppendOutcome, Damage, LastStop, Log, LogConfig, ReadError};
+use crate::{AppendOutcome, Damage, LastShutdown, Log, LogConfig, ReadError};
 
 fn batches() -> Vec<Vec<u8>> {
     (0..12).map(|index| batch(Compression::None, &[index, index + 1], 20 + index as usize)).collect()
 }
 
-fn written(stop: LastStop) -> SimDisk {
+fn written(stop: LastShutdown) -> SimDisk {
     let sim = SimDisk::new();
     let mut log = create(&sim, small());
     append(&mut log, &batches());
-    if stop == LastStop::Clean {
+    if stop == LastShutdown::Clean {
         log.close().unwrap()
     } else {
         drop(log)
@@ -24,31 +24,31 @@ fn written(stop: LastStop) -> SimDisk {
 
 #[test]
 fn a_log_keeps_all_batches_over_a_restart() {
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let sim = written(stop);
         let mut log = open(&sim, small(), stop);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches(), 0));
         assert_eq!(append(&mut log, &batches()), Offset(24));
         drop(log);
-        let log = open(&sim, small(), LastStop::PowerFailure);
+        let log = open(&sim, small(), LastShutdown::PowerFailure);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&[batches(), batches()].concat(), 0), "{stop:?}");
     }
 }
 
 #[test]
 fn a_start_after_a_clean_stop_reads_no_records() {
-    let sim = written(LastStop::Clean);
+    let sim = written(LastShutdown::Clean);
     let log_file = files(&sim, ".log").pop().unwrap();
     let dir = log_dir(&sim);
     let ops = sim.op_count();
-    Log::open(&dir, NAME, small(), LastStop::Clean).unwrap();
+    Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     assert_eq!(sim.op_count(), ops, "nothing is written");
     // Only recovery finds a flipped byte in the records.
     let disk = Disk::sim(sim.clone());
     let last = disk.metadata_len(&log_file).unwrap() - 1;
     disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], last).unwrap();
     let end = |stop| open(&sim.fork_after_process_crash(), small(), stop).reader().end().offset;
-    assert_eq!((end(LastStop::Clean), end(LastStop::PowerFailure)), (Offset(24), Offset(22)));
+    assert_eq!((end(LastShutdown::Clean), end(LastShutdown::PowerFailure)), (Offset(24), Offset(22)));
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn a_batch_torn_at_any_byte_is_removed_and_its_offsets_are_reused() {
             let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
             file.set_len(torn).unwrap();
             file.write_all_at(&vec![0xA5; garbage], torn).unwrap();
-            let mut log = open(&copy, LogConfig::default(), LastStop::PowerFailure);
+            let mut log = open(&copy, LogConfig::default(), LastShutdown::PowerFailure);
             assert_eq!(log.damage(), []);
             assert_eq!(append(&mut log, &batches()[2..]), Offset(4), "torn at {torn}");
             assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches(), 0), "torn at {torn}");
@@ -93,7 +93,7 @@ fn damage_with_batches_after_it_is_kept_and_reading_it_is_an_error() {
         let byte = wanted[victim].bytes[at] ^ 0x55;
         let file = Disk::sim(copy.clone()).open(&path, OpenMode::ReadWrite).unwrap();
         file.write_all_at(&[byte], (position + at) as u64).unwrap();
-        let log = open(&copy, LogConfig::default(), LastStop::PowerFailure);
+        let log = open(&copy, LogConfig::default(), LastShutdown::PowerFailure);
         let len = wanted[victim].bytes.len() as u32;
         assert_eq!(log.damage(), [Damage { segment: Offset(0), position: position as u32, len }], "byte {at}");
         let reader = log.reader();
@@ -115,12 +115,12 @@ fn damage_with_batches_after_it_is_kept_and_reading_it_is_an_error() {
 
 #[test]
 fn a_sealed_segment_without_its_end_is_reported_as_damaged() {
-    let sim = written(LastStop::PowerFailure);
+    let sim = written(LastShutdown::PowerFailure);
     let path = files(&sim, ".log").remove(0);
     let disk = Disk::sim(sim.clone());
     let len = disk.metadata_len(&path).unwrap();
     disk.open(&path, OpenMode::ReadWrite).unwrap().set_len(len - 10).unwrap();
-    let log = open(&sim, small(), LastStop::PowerFailure);
+    let log = open(&sim, small(), LastShutdown::PowerFailure);
     let [damage] = log.damage()[..] else { panic!("{:?}", log.damage()) };
     assert_eq!(damage.segment, Offset(0));
     let reader = log.reader();
@@ -134,13 +134,13 @@ fn a_sealed_segment_without_its_end_is_reported_as_damaged() {
 
 #[test]
 fn the_window_of_each_producer_survives_either_stop() {
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         for index in 0..9 {
             append(&mut log, &[sequenced(1, 0, index * 2, 2), sequenced(2, 3, index, 1)]);
         }
-        if stop == LastStop::Clean {
+        if stop == LastShutdown::Clean {
             log.close().unwrap()
         } else {
             drop(log)
@@ -161,7 +161,7 @@ fn the_window_of_each_producer_survives_either_stop() {
 #[test]
 fn checkpoints_and_snapshots_may_be_garbage() {
     for name in ["leader-epoch-checkpoint", ".snapshot", ".windows", "partition.metadata"] {
-        for stop in [LastStop::Clean, LastStop::PowerFailure] {
+        for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
             let sim = written(stop);
             for path in files(&sim, name) {
                 let file = Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap();
@@ -176,9 +176,9 @@ fn checkpoints_and_snapshots_may_be_garbage() {
 
 #[test]
 fn a_deleted_log_is_renamed_and_its_name_is_free() {
-    let sim = written(LastStop::Clean);
+    let sim = written(LastShutdown::Clean);
     let dir = log_dir(&sim);
-    let log = Log::open(&dir, NAME, small(), LastStop::Clean).unwrap();
+    let log = Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
     let reader = log.reader();
     let path = log.mark_deleted().unwrap();
     assert_eq!(path.to_str().unwrap(), format!("/data/{NAME}.{}-delete", "07".repeat(16)));
@@ -202,7 +202,7 @@ fn the_last_offset_that_fits_a_segment_survives_a_hard_stop() {
     let end = log.reader().end();
     assert_eq!(end.offset, Offset(1 << 31));
     drop(log);
-    assert_eq!(open(&sim, LogConfig::default(), LastStop::PowerFailure).reader().end(), end);
+    assert_eq!(open(&sim, LogConfig::default(), LastShutdown::PowerFailure).reader().end(), end);
 }
 
 /// Returns `batch` with `record_count` in its header and a correct checksum, but with the same records.

@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use record::{Compression, LeaderEpoch, Offset, Timestamp};
 
 use super::support::*;
-use crate::{AppendError, AppendOutcome, LastStop, Log, LogConfig, ReadError};
+use crate::{AppendError, AppendOutcome, LastShutdown, Log, LogConfig, ReadError};
 
 /// Returns one batch for each of these timestamps, with two records that have it.
 fn at(times: &[i64]) -> Vec<Vec<u8>> {
@@ -62,7 +62,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
         serves_exactly(&log, &wanted, to);
         let crashed = sim.power_failure(SurvivingChanges::None);
         assert!(
-            open(&crashed, small(), LastStop::PowerFailure).reader().log_start_offset() >= Offset(to),
+            open(&crashed, small(), LastShutdown::PowerFailure).reader().log_start_offset() >= Offset(to),
             "it is durable"
         );
     }
@@ -77,7 +77,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
 
 #[test]
 fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
-    for stop in [LastStop::PowerFailure, LastStop::ProcessCrash, LastStop::Clean] {
+    for stop in [LastShutdown::PowerFailure, LastShutdown::ProcessCrash, LastShutdown::Clean] {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         append(&mut log, &(0..4).map(|index| sequenced(1, 0, 2 * index, 2)).collect::<Vec<_>>());
@@ -93,12 +93,12 @@ fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
         );
         assert!(log.advance_start(Offset(8), NOW).unwrap().is_empty(), "an empty segment stays");
         let crashed = match stop {
-            LastStop::Clean => {
+            LastShutdown::Clean => {
                 log.close().unwrap();
                 sim
             }
-            LastStop::ProcessCrash => sim.fork_after_process_crash(),
-            LastStop::PowerFailure | LastStop::Unknown => sim.power_failure(SurvivingChanges::None),
+            LastShutdown::ProcessCrash => sim.fork_after_process_crash(),
+            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(SurvivingChanges::None),
         };
         let mut log = open(&crashed, small(), stop);
         assert_eq!((log.reader().log_start_offset(), log.reader().end().offset), (Offset(8), Offset(8)), "{stop:?}");
@@ -119,7 +119,9 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     assert_eq!(log.reader().log_start_offset(), Offset(0));
     dir.write_checkpoints().unwrap();
     assert_eq!(
-        open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure).reader().log_start_offset(),
+        open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure)
+            .reader()
+            .log_start_offset(),
         Offset(0)
     );
     log.advance_start(Offset(11), NOW).unwrap();
@@ -145,7 +147,7 @@ fn the_first_epoch_begins_at_the_log_start_offset() {
     let after = [below(0), below(1), below(2), three, three, three, three, three, eight, None];
     assert_eq!(ends(&log), after);
     assert_eq!(
-        ends(&open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure))[..3],
+        ends(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure))[..3],
         after[..3]
     );
 }

@@ -16,7 +16,8 @@ use record::{Compression, Offset, STAMP_LEN, Timestamp};
 use super::compaction::{MEMORY, RULES};
 use super::support::*;
 use crate::{
-    LastStop, Log, LogReader, LostRecords, ReadError, ReadReplica, RepairError, RepairRun, ReplicaRecords, Scrub,
+    LastShutdown, Log, LogReader, LostRecords, ReadError, ReadReplica, RepairError, RepairOptions, ReplicaRecords,
+    Scrub,
 };
 
 /// Returns a function that reads the records of a log as other brokers get them, a few batches at a time.
@@ -33,8 +34,8 @@ pub(super) fn replica(reader: LogReader) -> impl Fn(Offset) -> io::Result<Replic
     }
 }
 
-pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp) -> RepairRun<'a> {
-    RepairRun {
+pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp) -> RepairOptions<'a> {
+    RepairOptions {
         replica,
         stable: log.reader().last_stable(log.reader().end()).offset,
         is_compacted: false,
@@ -115,7 +116,7 @@ fn each_flipped_bit_is_found_and_only_its_batch_is_lost_until_it_is_repaired() {
                 continue;
             }
             let sim = healthy.fork_after_process_crash();
-            let log = open(&sim, small(), LastStop::ProcessCrash);
+            let log = open(&sim, small(), LastShutdown::ProcessCrash);
             overwrite(&sim, (position + at) as u64, |byte| byte ^ (1 << (at % 8)), 1);
             let positions = position as u32..(position + wanted.bytes.len()) as u32;
             let lost = LostRecords { positions, offsets: Offset(wanted.base)..Offset(wanted.next) };
@@ -145,7 +146,7 @@ fn damage_without_another_replica_is_known_after_a_restart() {
     assert_eq!(refused.to_string(), "there is no other replica");
     assert_eq!(check_all(&log).len(), 1, "a damaged segment stays damaged");
     log.close().unwrap();
-    for stop in [LastStop::Clean, LastStop::ProcessCrash, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
         let log = open(&sim.fork_after_process_crash(), small(), stop);
         assert!(log.reader().sealed_segments()[0].is_damaged);
         assert_lost(&log.reader(), &batches, &(0..batches[0].next));
@@ -170,13 +171,13 @@ fn large_damage_is_repaired_as_a_whole() {
     ];
     for (number, damage) in damages.iter().enumerate() {
         let sim = healthy.fork_after_process_crash();
-        let log = open(&sim, small(), LastStop::ProcessCrash);
+        let log = open(&sim, small(), LastShutdown::ProcessCrash);
         damage(&sim);
         assert_eq!(check_all(&log).len(), 1, "{number}");
         repair_all(&log, &good.reader()).unwrap();
         assert_eq!(read_all(&log.reader()).unwrap(), batches, "{number}");
         log.close().unwrap();
-        assert_eq!(read_all(&open(&sim, small(), LastStop::Clean).reader()).unwrap(), batches, "{number}");
+        assert_eq!(read_all(&open(&sim, small(), LastShutdown::Clean).reader()).unwrap(), batches, "{number}");
     }
 }
 
@@ -201,7 +202,7 @@ fn a_replica_that_lacks_records_or_sends_others_changes_nothing() {
     let sim = SimDisk::new();
     let (log, batches) = filled(&sim);
     let healthy = sim.fork_after_process_crash();
-    let good = open(&healthy, small(), LastStop::ProcessCrash);
+    let good = open(&healthy, small(), LastShutdown::ProcessCrash);
     overwrite(&sim, 70, |byte| !byte, 400);
     let lost = check_all(&log).remove(0).1[0].offsets.clone();
     let right = replica(good.reader());
@@ -234,7 +235,7 @@ fn a_replica_that_lacks_records_or_sends_others_changes_nothing() {
 fn a_repair_ends_if_the_log_changes() {
     let sim = SimDisk::new();
     let (mut log, batches) = filled(&sim);
-    let good = open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash);
+    let good = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
     overwrite(&sim, 70, |byte| !byte, 1);
     check_all(&log);
     let (scrub, end): (Scrub, i64) = (log.scrub(), log.reader().end().offset.0);
@@ -247,11 +248,11 @@ fn a_repair_ends_if_the_log_changes() {
         }
         right(from)
     };
-    let ended = scrub.repair(Offset(0), &RepairRun { replica: &truncates, ..run });
+    let ended = scrub.repair(Offset(0), &RepairOptions { replica: &truncates, ..run });
     assert!(matches!(ended, Err(RepairError::GivenUp)), "{ended:?}");
     assert_lost(&log.borrow().reader(), &batches[..3], &(0..batches[0].next));
     let stopped = |_| Err(io::ErrorKind::Interrupted.into());
-    assert!(matches!(scrub.repair(Offset(0), &RepairRun { replica: &stopped, ..run }), Err(RepairError::GivenUp)));
+    assert!(matches!(scrub.repair(Offset(0), &RepairOptions { replica: &stopped, ..run }), Err(RepairError::GivenUp)));
     scrub.repair(Offset(0), &run).unwrap();
 }
 
@@ -291,7 +292,7 @@ fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
         let (log, batches) = filled(&sim);
         log.dir().write_checkpoints().unwrap();
         let healthy = sim.fork_after_process_crash();
-        let good = open(&healthy, small(), LastStop::ProcessCrash).reader();
+        let good = open(&healthy, small(), LastShutdown::ProcessCrash).reader();
         let position = batches[0].bytes.len() as u64 + 65;
         overwrite(&sim, position, |byte| !byte, 1);
         let mut damaged = batches[1].bytes.clone();
@@ -322,7 +323,7 @@ fn no_failed_call_of_a_repair_loses_a_record() {
         for after in 0..12 {
             let sim = SimDisk::new();
             let (log, batches) = filled(&sim);
-            let good = open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash).reader();
+            let good = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).reader();
             overwrite(&sim, 70, |byte| !byte, 1);
             check_all(&log);
             for failure in [InjectedFailure::Io, InjectedFailure::NoSpace] {
@@ -331,7 +332,7 @@ fn no_failed_call_of_a_repair_loses_a_record() {
             }
             drop(log);
             let crashed = sim.fork_after_process_crash();
-            let log = open(&crashed, small(), LastStop::ProcessCrash);
+            let log = open(&crashed, small(), LastShutdown::ProcessCrash);
             let lost = if log.damage().is_empty() && check_all(&log).is_empty() { 0..0 } else { 0..batches[0].next };
             assert_lost(&log.reader(), &batches, &lost);
         }

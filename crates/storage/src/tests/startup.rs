@@ -8,9 +8,9 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
 use super::support::*;
-use crate::{Damage, LastStop, Log, LogConfig, NewLog, OpenError, ReadError};
+use crate::{Damage, LastShutdown, Log, LogConfig, NewLog, OpenError, ReadError};
 
-const STOPS: [LastStop; 3] = [LastStop::Clean, LastStop::ProcessCrash, LastStop::PowerFailure];
+const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
 
 fn batches() -> Vec<Vec<u8>> {
     (0..12).map(|index| batch(Compression::None, &[index, index + 1], 20 + index as usize)).collect()
@@ -41,7 +41,7 @@ fn write(sim: &SimDisk, name: &str, bytes: &[u8]) {
     file.write_all_at(bytes, 0).unwrap();
 }
 
-fn assert_whole(sim: &SimDisk, stop: LastStop) {
+fn assert_whole(sim: &SimDisk, stop: LastShutdown) {
     assert_eq!(read_all(&open(sim, small(), stop).reader()).unwrap(), expected(&batches(), 0), "{stop:?}");
 }
 
@@ -61,13 +61,13 @@ fn after_a_process_crash_only_what_follows_the_last_index_entry_is_verified() {
     };
     let first_body = batches()[0].len() as u64 - 1;
     assert_eq!(
-        open(&flip(first_body), config.clone(), LastStop::ProcessCrash).damage(),
+        open(&flip(first_body), config.clone(), LastShutdown::ProcessCrash).damage(),
         [],
         "the records are not read"
     );
-    assert_eq!(open(&flip(first_body), config.clone(), LastStop::PowerFailure).damage().len(), 1);
+    assert_eq!(open(&flip(first_body), config.clone(), LastShutdown::PowerFailure).damage().len(), 1);
     let last = Disk::sim(sim.clone()).metadata_len(&log_file).unwrap() - 1;
-    for stop in [LastStop::ProcessCrash, LastStop::PowerFailure] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
         assert_eq!(open(&flip(last), config.clone(), stop).reader().end().offset, Offset(22), "{stop:?}");
     }
 }
@@ -80,7 +80,7 @@ fn every_kind_of_recovery_gives_the_same_indexes() {
     };
     let sim = written();
     let wanted = index_bytes(&sim);
-    for stop in [LastStop::ProcessCrash, LastStop::PowerFailure] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
         for (name, garbage) in files(&sim, "index").iter().flat_map(|name| (0..3).map(move |garbage| (name, garbage))) {
             let copy = sim.fork_after_process_crash();
             let disk = Disk::sim(copy.clone());
@@ -98,7 +98,7 @@ fn every_kind_of_recovery_gives_the_same_indexes() {
             let reference = sim.fork_after_process_crash();
             open(&reference, small(), stop).close().unwrap();
             let last = name == files(&sim, "index").last().unwrap();
-            if stop == LastStop::PowerFailure || last {
+            if stop == LastShutdown::PowerFailure || last {
                 assert_eq!(index_bytes(&copy).last(), index_bytes(&reference).last(), "{stop:?} {name:?} {garbage}");
             }
         }
@@ -126,7 +126,7 @@ fn after_a_power_failure_only_what_is_above_the_recovery_point_is_verified() {
         if let Some(text) = point {
             disk.write_atomic(Path::new("/data/recovery-point-offset-checkpoint"), text.as_bytes()).unwrap();
         }
-        open(&copy, LogConfig::default(), LastStop::PowerFailure).damage().len()
+        open(&copy, LogConfig::default(), LastShutdown::PowerFailure).damage().len()
     };
     assert_eq!((damage_at(5, None), damage_at(6, None)), (0, 1));
     for other in
@@ -222,13 +222,13 @@ fn an_incomplete_swap_file_replaces_nothing() {
     bytes.pop();
     write(&sim, "00000000000000000000.log.swap", &bytes);
     write(&sim, "00000000000000000000.log.deleted", &bytes);
-    assert_whole(&sim, LastStop::PowerFailure);
+    assert_whole(&sim, LastShutdown::PowerFailure);
     assert_eq!((files(&sim, ".swap").len(), files(&sim, ".deleted").len()), (1, 1), "both files are kept");
 }
 
 #[test]
 fn an_empty_or_missing_last_segment_is_no_damage() {
-    for stop in [LastStop::ProcessCrash, LastStop::PowerFailure] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
         for is_missing in [false, true] {
             let sim = written();
             let last = files(&sim, ".log").pop().unwrap();
@@ -295,7 +295,7 @@ fn damage_is_copied_and_remembered() {
     disk.open(&log_file, OpenMode::ReadWrite).unwrap().write_all_at(&[0xEE], (position + len - 1) as u64).unwrap();
     let bytes = disk.read(&log_file).unwrap()[position..position + len].to_vec();
     let wanted = [Damage { segment: Offset(0), position: position as u32, len: len as u32 }];
-    let log = open(&sim, LogConfig::default(), LastStop::PowerFailure);
+    let log = open(&sim, LogConfig::default(), LastShutdown::PowerFailure);
     assert_eq!(log.damage(), wanted);
     let copy = format!("/data/quarantine/{NAME}/{:020}-{position}-{len}", 0);
     assert_eq!(disk.read(Path::new(&copy)).unwrap(), bytes);
@@ -317,7 +317,7 @@ fn damage_is_copied_and_remembered() {
             .unwrap()
             .write_all_at(&flipped, bit as u64 / 8)
             .unwrap();
-        assert_eq!(open(&copy, LogConfig::default(), LastStop::Clean).damage(), wanted, "bit {bit}");
+        assert_eq!(open(&copy, LogConfig::default(), LastShutdown::Clean).damage(), wanted, "bit {bit}");
     }
 }
 
@@ -334,7 +334,7 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
                 continue;
             }
             sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(after).times(u64::MAX));
-            let opened = Log::open(&dir, NAME, small(), LastStop::PowerFailure);
+            let opened = Log::open(&dir, NAME, small(), LastShutdown::PowerFailure);
             match &opened {
                 Ok(_) => {}
                 Err(OpenError::Io(error)) => {
@@ -353,11 +353,11 @@ fn wanted_logs(count: usize) -> Vec<NewLog> {
     (0..count).map(|index| NewLog { name: format!("t-{index}"), topic_id: TOPIC_ID, config: small().into() }).collect()
 }
 
-fn opened(sim: &SimDisk, count: usize, stop: LastStop) -> Vec<Result<Log, OpenError>> {
+fn opened(sim: &SimDisk, count: usize, stop: LastShutdown) -> Vec<Result<Log, OpenError>> {
     opened_with(sim, count, stop, &small())
 }
 
-fn opened_with(sim: &SimDisk, count: usize, stop: LastStop, config: &LogConfig) -> Vec<Result<Log, OpenError>> {
+fn opened_with(sim: &SimDisk, count: usize, stop: LastShutdown, config: &LogConfig) -> Vec<Result<Log, OpenError>> {
     let wanted: Vec<_> = wanted_logs(count).into_iter().map(|new| (new.name, config.clone().into())).collect();
     log_dir(sim).open_logs(&wanted, stop, 2, &|_| {})
 }
@@ -376,16 +376,16 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         let logs = dir.create_logs(wanted_logs(7), 1);
         let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
         let cut = sim.power_failure(SurvivingChanges::None);
-        assert!(opened(&cut, 7, LastStop::PowerFailure).iter().all(Result::is_ok), "they were created durably");
+        assert!(opened(&cut, 7, LastShutdown::PowerFailure).iter().all(Result::is_ok), "they were created durably");
         for log in &mut logs {
             append(log, &batches()[..3]);
         }
         drop(logs);
         let crashed = sim.fork_after_process_crash();
-        let logs = opened_with(&crashed, 7, LastStop::ProcessCrash, &flushed());
-        assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastStop::ProcessCrash, "all are open");
+        let logs = opened_with(&crashed, 7, LastShutdown::ProcessCrash, &flushed());
+        assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
         let after_cut = crashed.power_failure(SurvivingChanges::None);
-        for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastStop::PowerFailure)) {
+        for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastShutdown::PowerFailure)) {
             let found = read_all(&log.unwrap().reader()).unwrap();
             assert_eq!(found, expected(&batches()[..3], 0));
             assert_eq!(read_all(&again.unwrap().reader()).unwrap(), found, "what was served is durable");
@@ -404,13 +404,14 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
             append(&mut log.unwrap(), &batches()[..3]);
         }
         let crashed = sim.fork_after_process_crash();
-        let mut logs: Vec<Log> = opened(&crashed, 7, LastStop::ProcessCrash).into_iter().map(Result::unwrap).collect();
+        let mut logs: Vec<Log> =
+            opened(&crashed, 7, LastShutdown::ProcessCrash).into_iter().map(Result::unwrap).collect();
         for log in &mut logs {
             assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches()[..3], 0));
             assert_eq!(log.reader().durable_end().offset, Offset(0), "nobody has synced it");
             assert!(log.has_unflushed_roll(), "the next checkpoint flushes it");
         }
-        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure) {
+        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), [], "as if the process had not died");
         }
         let (one_by_one, together) = logs.split_at_mut(3);
@@ -421,7 +422,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
         for log in &logs {
             assert_eq!((log.reader().durable_end(), log.has_unflushed_roll()), (log.reader().end(), false));
         }
-        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure) {
+        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), expected(&batches()[..3], 0));
         }
     }
@@ -444,13 +445,13 @@ fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
         let crashed = sim.fork_after_process_crash();
         let next = Path::new("/data/t-0").join(format!("{:020}.log", end.0));
         Disk::sim(crashed.clone()).open(&next, OpenMode::CreateNew).unwrap();
-        let mut log = opened_with(&crashed, 7, LastStop::ProcessCrash, &config).remove(0).unwrap();
+        let mut log = opened_with(&crashed, 7, LastShutdown::ProcessCrash, &config).remove(0).unwrap();
         assert_eq!(log.reader().end().offset, end);
         append(&mut log, &batches()[2..3]);
         log.flush().unwrap();
         let found = read_all(&log.reader()).unwrap();
         let again =
-            opened(&crashed.power_failure(SurvivingChanges::None), 7, LastStop::PowerFailure).remove(0).unwrap();
+            opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure).remove(0).unwrap();
         assert_eq!(read_all(&again.reader()).unwrap(), found, "what was flushed is durable");
     }
 }
@@ -464,12 +465,12 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     }
     let copy = sim.fork_after_process_crash();
     Disk::sim(copy.clone()).remove_dir_all(Path::new("/data/t-3")).unwrap();
-    let logs = opened(&copy, 6, LastStop::PowerFailure);
+    let logs = opened(&copy, 6, LastShutdown::PowerFailure);
     assert_eq!(logs.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, true, true, false, true, true]);
     sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::NoSpace));
     let failed = log_dir(&sim);
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
-    let logs = failed.open_logs(&wanted, LastStop::PowerFailure, 2, &|_| {});
+    let logs = failed.open_logs(&wanted, LastShutdown::PowerFailure, 2, &|_| {});
     assert!(logs.iter().all(|log| matches!(log, Err(OpenError::Failed(_)))) && failed.failed());
     assert!(failed.mark_clean_shutdown().is_err());
 }
@@ -498,12 +499,14 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
     source.forget_history();
     let rounds = (states / 100).max(4);
     for seed in 0..rounds {
-        for (stop, config) in
-            [(LastStop::ProcessCrash, small()), (LastStop::ProcessCrash, flushed()), (LastStop::PowerFailure, small())]
-        {
-            let served = |sim: &SimDisk, stop: LastStop| served(sim, &config, stop);
+        for (stop, config) in [
+            (LastShutdown::ProcessCrash, small()),
+            (LastShutdown::ProcessCrash, flushed()),
+            (LastShutdown::PowerFailure, small()),
+        ] {
+            let served = |sim: &SimDisk, stop: LastShutdown| served(sim, &config, stop);
             let sim = match stop {
-                LastStop::PowerFailure => source.power_failure(SurvivingChanges::Random(seed)),
+                LastShutdown::PowerFailure => source.power_failure(SurvivingChanges::Random(seed)),
                 _ => torn(&source, seed),
             };
             if !Disk::sim(sim.clone()).exists(&path("")).unwrap() {
@@ -517,12 +520,12 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
             for crashed in sim.crash_points() {
                 assert!(served(&crashed.fork_after_process_crash(), stop) == wanted, "seed {seed}, {stop:?}");
                 let cut = crashed.power_failure(SurvivingChanges::Random(seed));
-                if stop == LastStop::PowerFailure {
-                    assert!(served(&cut, LastStop::PowerFailure) == wanted, "seed {seed}, {stop:?}");
+                if stop == LastShutdown::PowerFailure {
+                    assert!(served(&cut, LastShutdown::PowerFailure) == wanted, "seed {seed}, {stop:?}");
                 }
             }
-            let again = served(&sim.power_failure(SurvivingChanges::None), LastStop::PowerFailure);
-            if stop == LastStop::ProcessCrash && config == small() {
+            let again = served(&sim.power_failure(SurvivingChanges::None), LastShutdown::PowerFailure);
+            if stop == LastShutdown::ProcessCrash && config == small() {
                 assert!(wanted.starts_with(&again), "seed {seed}: the rest of the log is a prefix");
             } else {
                 assert!(again == wanted, "seed {seed}, {stop:?}: it was served");
@@ -542,7 +545,7 @@ fn torn(source: &SimDisk, seed: u64) -> SimDisk {
 }
 
 /// Opens the log as after the kind of stop `stop`, and returns the bytes of each batch that can be read.
-fn served(sim: &SimDisk, config: &LogConfig, stop: LastStop) -> Vec<Vec<u8>> {
+fn served(sim: &SimDisk, config: &LogConfig, stop: LastShutdown) -> Vec<Vec<u8>> {
     let log = open(sim, config.clone(), stop);
     let reader = log.reader();
     let mut found = Vec::new();

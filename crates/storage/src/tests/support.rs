@@ -9,7 +9,7 @@ use record::{
     ProducerEpoch, ProducerId, Timestamp, Uuid, validate,
 };
 
-use crate::{AppendError, AppendOutcome, AppendOutcomes, LastStop, Log, LogConfig, LogDir, LogReader, ReadError};
+use crate::{AppendError, AppendOutcome, AppendOutcomes, LastShutdown, Log, LogConfig, LogDir, LogReader, ReadError};
 pub use crate::{ReadMode, ReadOptions};
 
 pub(crate) const NAME: &str = "orders-3";
@@ -33,7 +33,7 @@ pub(crate) fn create(sim: &SimDisk, config: LogConfig) -> Log {
     Log::create(&log_dir(sim), NAME, TOPIC_ID, config).unwrap()
 }
 
-pub(crate) fn open(sim: &SimDisk, config: LogConfig, stop: LastStop) -> Log {
+pub(crate) fn open(sim: &SimDisk, config: LogConfig, stop: LastShutdown) -> Log {
     Log::open(&log_dir(sim), NAME, config, stop).unwrap()
 }
 

@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use host::SimDisk;
 use host::sim::SurvivingChanges;
 use proptest::prelude::*;
-use record::{FinishedBatches, ProducerEpoch, ProducerId, TransactionMarker, TransactionResult};
+use record::{ProducerEpoch, ProducerId, ReplicatedBatches, TransactionMarker, TransactionResult};
 
 use super::support::*;
 use crate::producers::SequenceError;
-use crate::{AppendOutcome, EndTransactionError, LastStop, Log, LogReader, StaleEnd, TransactionEnd};
+use crate::{AppendOutcome, EndTransactionError, LastShutdown, Log, LogReader, StaleMarkerError, TransactionEnd};
 
 pub(crate) fn transactional(id: i64, sequence: i32) -> Vec<u8> {
     let mut builder = record::BatchBuilder::new(record::Compression::None);
@@ -29,7 +29,7 @@ pub(crate) fn end(id: i64, result: TransactionResult) -> TransactionEnd {
 /// Lets a producer begin a transaction, as the broker does after it has asked the coordinator.
 pub(crate) fn verify_transaction(log: &mut Log, id: i64, sequence: i32) {
     let id = ProducerId(id);
-    if let Some(guard) = log.begin_enrolment(id, ProducerEpoch(0), sequence, NOW).unwrap() {
+    if let Some(guard) = log.begin_verification(id, ProducerEpoch(0), sequence, NOW).unwrap() {
         log.confirm_verification(id, guard);
     }
 }
@@ -138,15 +138,15 @@ proptest! {
         // A follower copies the batches byte for byte.
         let mut follower = create(&SimDisk::new(), small());
         let bytes = bytes_of(&read_all(&log.reader()).unwrap());
-        follower.append_finished(&FinishedBatches::check(&bytes).unwrap(), NOW).unwrap();
+        follower.append_as_follower(&ReplicatedBatches::check(&bytes).unwrap(), NOW).unwrap();
         prop_assert_eq!(committed(&follower.reader()), model.expected());
-        let killed = open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash);
+        let killed = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
         prop_assert_eq!(committed(&killed.reader()), model.expected());
         log.flush().unwrap();
-        let recovered = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+        let recovered = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
         prop_assert_eq!(committed(&recovered.reader()), model.expected());
         log.close().unwrap();
-        prop_assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
+        prop_assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
     }
 }
 
@@ -173,7 +173,7 @@ fn a_late_batch_opens_no_transaction() {
     let id = ProducerId(1);
     let refused = |log: &mut Log, sequence| {
         let outcomes = try_append(log, &[transactional(1, sequence)]).unwrap();
-        matches!(outcomes[..], [AppendOutcome::Rejected(SequenceError::NotEnrolled { .. })])
+        matches!(outcomes[..], [AppendOutcome::Rejected(SequenceError::NotVerified { .. })])
     };
     assert!(refused(&mut log, 0));
     verify_transaction(&mut log, 1, 0);
@@ -181,7 +181,7 @@ fn a_late_batch_opens_no_transaction() {
     log.end_transaction(&end(1, TransactionResult::Abort), EPOCH, NOW).unwrap();
     assert!(refused(&mut log, 1));
     // The coordinator's answer for the last transaction arrives after its marker (KAFKA-14884).
-    let late = log.begin_enrolment(id, ProducerEpoch(0), 1, NOW).unwrap().unwrap();
+    let late = log.begin_verification(id, ProducerEpoch(0), 1, NOW).unwrap().unwrap();
     log.end_transaction(&end(1, TransactionResult::Abort), EPOCH, NOW).unwrap();
     log.confirm_verification(id, late);
     assert!(refused(&mut log, 1));
@@ -199,10 +199,10 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(1));
     let end = TransactionEnd { producer_id, producer_epoch, marker, has_own_epoch: true };
     log.end_transaction(&end, EPOCH, NOW).unwrap();
-    let next = log.begin_enrolment(producer_id, producer_epoch, 0, NOW).unwrap().unwrap();
+    let next = log.begin_verification(producer_id, producer_epoch, 0, NOW).unwrap().unwrap();
     log.end_transaction(&end, EPOCH, NOW).unwrap();
     log.confirm_verification(producer_id, next);
-    assert_eq!(log.begin_enrolment(producer_id, producer_epoch, 0, NOW).unwrap(), None);
+    assert_eq!(log.begin_verification(producer_id, producer_epoch, 0, NOW).unwrap(), None);
 }
 
 /// A producer of version 1 of transactions sends a batch again over another connection, and the first copy arrives when its next
@@ -232,9 +232,12 @@ fn markers_of_old_coordinators_and_epochs_are_refused() {
     };
     let refusal = |log: &mut Log, end: TransactionEnd| log.end_transaction(&end, EPOCH, NOW).unwrap_err();
     // A late marker for an earlier transaction has the epoch of the open one at most.
-    assert!(matches!(refusal(&mut log, own_epoch(0, 3)), EndTransactionError::Stale(StaleEnd::Epoch { .. })));
+    assert!(matches!(refusal(&mut log, own_epoch(0, 3)), EndTransactionError::Stale(StaleMarkerError::Epoch { .. })));
     log.end_transaction(&own_epoch(1, 3), EPOCH, NOW).unwrap();
     log.end_transaction(&own_epoch(1, 3), EPOCH, NOW).unwrap();
-    assert!(matches!(refusal(&mut log, own_epoch(0, 3)), EndTransactionError::Stale(StaleEnd::Epoch { .. })));
-    assert!(matches!(refusal(&mut log, own_epoch(2, 2)), EndTransactionError::Stale(StaleEnd::Coordinator { .. })));
+    assert!(matches!(refusal(&mut log, own_epoch(0, 3)), EndTransactionError::Stale(StaleMarkerError::Epoch { .. })));
+    assert!(matches!(
+        refusal(&mut log, own_epoch(2, 2)),
+        EndTransactionError::Stale(StaleMarkerError::Coordinator { .. })
+    ));
 }

@@ -17,7 +17,7 @@ pub struct TransactionEnd {
 
 /// The reason why the end of a transaction is too late for a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum StaleEnd {
+pub enum StaleMarkerError {
     /// The producer has a newer epoch, so the marker is for an earlier transaction.
     #[error("the marker has epoch {epoch}, but producer {producer_id} is in epoch {current}")]
     Epoch {

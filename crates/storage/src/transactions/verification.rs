@@ -11,7 +11,7 @@ use record::{BatchHeader, ProducerEpoch, ProducerId, Timestamp};
 
 /// The number of one verification of a producer. It is valid until the producer gets a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Enrolment(u64);
+pub struct VerificationGuard(u64);
 
 /// The producers of a log that want to begin a transaction, or may do so.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ pub(crate) struct TransactionVerifications {
 /// A producer that wants to begin a transaction, or may do so.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct VerificationState {
-    guard: Enrolment,
+    guard: VerificationGuard,
     epoch: ProducerEpoch,
     /// The lowest sequence number among the first batches that wait for the verification. A later one must not overtake it.
     first_sequence: i32,
@@ -44,12 +44,12 @@ impl TransactionVerifications {
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Option<Enrolment> {
+    ) -> Option<VerificationGuard> {
         if self.producers.len() >= VERIFICATIONS_MAX {
             let last_removed = self.last - VERIFICATIONS_MAX as u64 / 2;
             self.producers.retain(|_, known| known.guard.0 > last_removed);
         }
-        let guard = Enrolment(self.last + 1);
+        let guard = VerificationGuard(self.last + 1);
         let new = VerificationState { guard, epoch, first_sequence, is_confirmed: false, since: now };
         let known = self.producers.entry(id).or_insert(new);
         // A confirmation for an earlier epoch says nothing about the transaction of this one.
@@ -64,7 +64,7 @@ impl TransactionVerifications {
     }
 
     /// Notes that the coordinator has confirmed a verification. Does nothing if a marker has ended it.
-    pub(crate) fn confirm(&mut self, id: ProducerId, guard: Enrolment) {
+    pub(crate) fn confirm(&mut self, id: ProducerId, guard: VerificationGuard) {
         // A marker removes the entry, so a late answer finds none, or one with another number.
         if let Some(known) = self.producers.get_mut(&id).filter(|known| known.guard == guard) {
             known.is_confirmed = true;

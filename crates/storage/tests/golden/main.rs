@@ -12,15 +12,15 @@ use std::sync::Arc;
 
 use expected_records::{ExpectedRecords, Topic, data_records};
 use host::Disk;
-use ottla_storage::{LastStop, Log, LogConfig, LogDir, LogReader, ReadOptions};
+use ottla_storage::{LastShutdown, Log, LogConfig, LogDir, LogReader, ReadOptions};
 use record::{Offset, Timestamp};
 use tempfile::TempDir;
 
 /// The kind of stop after which recovery must verify the files, because writes may be lost.
-const HARD: LastStop = LastStop::PowerFailure;
+const HARD: LastShutdown = LastShutdown::PowerFailure;
 
 /// The ways in which the last process may have stopped.
-const STOPS: [LastStop; 3] = [LastStop::Clean, LastStop::ProcessCrash, HARD];
+const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, HARD];
 
 /// The golden directories and the files with their expected records: after Kafka was stopped, and after it was killed.
 const SETS: [(&str, &str); 2] = [("clean", "expected.json"), ("unclean", "expected-unclean.json")];
@@ -43,7 +43,7 @@ impl Copy {
         Arc::new(LogDir::new(Disk::real(), self.0.path().to_path_buf()))
     }
 
-    fn open(&self, topic: &str, stop: LastStop) -> Log {
+    fn open(&self, topic: &str, stop: LastShutdown) -> Log {
         Log::open(&self.dir(), &format!("{topic}-0"), LogConfig::default(), stop).unwrap()
     }
 

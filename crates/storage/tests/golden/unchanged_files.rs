@@ -21,7 +21,7 @@ fn opening_and_closing_leaves_every_file_as_kafka_wrote_it() {
     for topic in ExpectedRecords::load(&golden().join("expected.json")).topics {
         let copy = Copy::of("clean");
         let before = copy.files(&topic.name, "");
-        copy.open(&topic.name, LastStop::Clean).close().unwrap();
+        copy.open(&topic.name, LastShutdown::Clean).close().unwrap();
         let after = copy.files(&topic.name, "");
         // The last epoch was noted for a batch that never came. Kafka also drops it when it opens the log.
         for (name, bytes) in
@@ -51,7 +51,7 @@ fn the_indexes_of_sealed_segments_are_used_as_they_are() {
         for path in &indexes {
             File::options().write(true).open(path).unwrap().set_modified(long_ago).unwrap();
         }
-        let _log = copy.open(topic, LastStop::Clean);
+        let _log = copy.open(topic, LastShutdown::Clean);
         for path in &indexes {
             assert_eq!(fs::metadata(path).unwrap().modified().unwrap(), long_ago, "{} was written", path.display());
         }

@@ -111,13 +111,13 @@ pub fn inviting_authority(invitation: &[u8]) -> Result<Certificate, AuthorityErr
 
 /// A request for the certificate of a node whose proof the authority has checked.
 #[derive(Debug)]
-pub struct CheckedRequest {
+pub struct CheckedCertificateRequest {
     /// The invitation, or the certificate that the node has had so far.
     proof: Certificate,
     wanted: Certificate,
 }
 
-impl CheckedRequest {
+impl CheckedCertificateRequest {
     /// Returns the certificate that the node has had so far; `None` if the request has an invitation.
     pub fn renewed(&self) -> Option<&Certificate> {
         Some(&self.proof).filter(|proof| proof.subject.strip_prefix("CN=") != Some(INVITATION_SUBJECT))
@@ -129,7 +129,7 @@ impl Authority {
     ///
     /// # Errors
     /// The request is damaged, or comes from somebody who was neither invited nor is a node.
-    pub fn check_request(&self, request: &[u8], now_ms: i64) -> Result<CheckedRequest, AuthorityError> {
+    pub fn check_request(&self, request: &[u8], now_ms: i64) -> Result<CheckedCertificateRequest, AuthorityError> {
         let contents = pem::read(request, StorePasswords::default()).map_err(|_| refused("it is damaged"))?;
         let [wanted, proof] = &*contents.certificates else { return Err(refused("it is damaged")) };
         let signature = pem::find(request, SIGNATURE).ok_or_else(|| refused("it has no signature"))?;
@@ -145,7 +145,7 @@ impl Authority {
         // A certificate is public. Only this signature shows that the sender has its private key.
         signer.verify(&signed, &signature).map_err(|_| refused("its signature is wrong"))?;
         let wanted = Certificate::parse(&wanted.der).map_err(|Malformed| refused("it is damaged"))?;
-        Ok(CheckedRequest { proof, wanted })
+        Ok(CheckedCertificateRequest { proof, wanted })
     }
 
     /// Signs the certificate of another node. `is_member` says that a node of the cluster has the certificate which the
@@ -156,7 +156,7 @@ impl Authority {
     /// The request is damaged, or only asks for more time without `is_member`.
     pub fn sign_request(
         &self,
-        request: &CheckedRequest,
+        request: &CheckedCertificateRequest,
         is_member: bool,
         now_ms: i64,
     ) -> Result<Certificate, AuthorityError> {
@@ -184,20 +184,20 @@ impl Authority {
 
 /// The certificate of a node whose cluster has the key of its private authority on another node.
 #[derive(Clone, Debug)]
-pub struct MemberCertificate {
+pub struct IssuedNodeCertificate {
     disk: Disk,
     dir: PathBuf,
 }
 
-impl MemberCertificate {
+impl IssuedNodeCertificate {
     /// Returns the certificate of a node in the directory `dir`; `None` if there is none, or if the directory has an authority's key.
-    pub fn find(disk: &Disk, dir: &Path) -> Result<Option<MemberCertificate>, AuthorityError> {
+    pub fn find(disk: &Disk, dir: &Path) -> Result<Option<IssuedNodeCertificate>, AuthorityError> {
         let has = |file: &str| {
             let file = dir.join(file);
             disk.exists(&file).map_err(|error| AuthorityError::Io { file, error })
         };
         let is_member = !has(CA_KEY)? && has(CA)? && has(NODE)?;
-        Ok(is_member.then(|| MemberCertificate { disk: disk.clone(), dir: dir.to_owned() }))
+        Ok(is_member.then(|| IssuedNodeCertificate { disk: disk.clone(), dir: dir.to_owned() }))
     }
 
     /// Returns the settings of a listener that presents the certificate of the node and trusts the clients of its authority.

@@ -121,7 +121,7 @@ fn decode_tagged(declared: &MessageSchema<'_>, tag: &LitInt, field: &Field<'_>) 
     let (name, full_name, read) = (field.name, full_name(declared, field), read(declared, field));
     let other_versions = condition(&field.versions).map(|condition| {
         quote! {
-            #tag if !(#condition) => return Err(r.error(::wire::Reason::TagVersion).in_field(#full_name)),
+            #tag if !(#condition) => return Err(r.error(::wire::DecodeErrorKind::TagVersion).in_field(#full_name)),
         }
     });
     quote! {

@@ -8,7 +8,7 @@ fn encoded<'a, T: Field<'a>>(array: &Array<'a, T>, flexible: bool) -> Vec<u8> {
     out
 }
 
-fn decoded<'a, T: Field<'a>>(bytes: &'a [u8], flexible: bool) -> Result<Array<'a, T>, Reason> {
+fn decoded<'a, T: Field<'a>>(bytes: &'a [u8], flexible: bool) -> Result<Array<'a, T>, DecodeErrorKind> {
     let mut r = Reader::new(bytes);
     r.set_flexible(flexible);
     Array::read(&mut r, 0).map_err(|error| error.reason)
@@ -53,6 +53,6 @@ fn an_array_outlives_the_view_that_holds_it() {
 #[test]
 fn elements_of_fixed_length_are_bounded_too() {
     assert_eq!(decoded::<i32>(&[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 2], false).unwrap().to_vec(), [1, 2]);
-    assert_eq!(decoded::<i32>(&[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0], false), Err(Reason::Truncated));
-    assert_eq!(decoded::<i32>(&[0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0], false), Err(Reason::FalseCount));
+    assert_eq!(decoded::<i32>(&[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0], false), Err(DecodeErrorKind::Truncated));
+    assert_eq!(decoded::<i32>(&[0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0], false), Err(DecodeErrorKind::FalseCount));
 }

@@ -5,7 +5,7 @@ fn frame(key: i16, version: i16, rest: &[u8]) -> Vec<u8> {
     [&key.to_be_bytes()[..], &version.to_be_bytes(), &[0, 0, 0, 7, 0, 1, b'c'], rest].concat()
 }
 
-fn refused(key: i16, version: i16) -> Reason {
+fn refused(key: i16, version: i16) -> DecodeErrorKind {
     decode_request_header(&frame(key, version, &[0])).unwrap_err().reason
 }
 
@@ -24,10 +24,10 @@ fn a_flexible_version_has_tags_in_its_header() {
 #[test]
 fn unknown_apis_and_versions_are_refused() {
     for key in [-1, 4, 95, 999] {
-        assert_eq!(refused(key, 0), Reason::UnknownApiKey);
+        assert_eq!(refused(key, 0), DecodeErrorKind::UnknownApiKey);
     }
     for (key, version) in [(0, 2), (0, 14), (1, -1), (3, i16::MAX)] {
-        assert_eq!(refused(key, version), Reason::UnsupportedVersion);
+        assert_eq!(refused(key, version), DecodeErrorKind::UnsupportedVersion);
     }
 }
 

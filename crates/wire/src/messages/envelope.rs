@@ -1,6 +1,6 @@
 //! Envelope: forwards a client's request from a broker to the controller, and brings the response back (KIP-590).
 
-use crate::{DecodeError, ErrorCode, Message, Reader, Reason, Writer};
+use crate::{DecodeError, DecodeErrorKind, ErrorCode, Message, Reader, Writer};
 
 /// A client's request on its way from a broker to the controller.
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -58,7 +58,7 @@ impl<'a> DefaultPrincipalData<'a> {
         let mut r = Reader::new(bytes);
         let version: i16 = r.field("DefaultPrincipalData.version", Self::VERSION)?;
         if version != Self::VERSION {
-            return Err(r.error(Reason::UnsupportedVersion).in_field("DefaultPrincipalData.version"));
+            return Err(r.error(DecodeErrorKind::UnsupportedVersion).in_field("DefaultPrincipalData.version"));
         }
         r.set_flexible(true);
         crate::decode_body(r, version)

@@ -1,7 +1,7 @@
 use super::*;
 use crate::Reader;
 
-fn written(flexible: bool, write: impl FnOnce(&mut Writer<'_>)) -> (Vec<u8>, Vec<Cut>) {
+fn written(flexible: bool, write: impl FnOnce(&mut Writer<'_>)) -> (Vec<u8>, Vec<RecordsHole>) {
     let (mut out, mut cuts) = (vec![0xee], Vec::new());
     let mut w = Writer::new(&mut out, &mut cuts);
     w.set_flexible(flexible);
@@ -20,9 +20,9 @@ fn varints_read_back() {
 
 #[test]
 fn a_hole_writes_its_length_and_notes_its_place() {
-    assert_eq!(written(false, |w| w.hole(300)), (vec![0, 0, 1, 44], vec![Cut { at: 5, len: 300 }]));
-    assert_eq!(written(true, |w| w.hole(300)), (vec![0xad, 2], vec![Cut { at: 3, len: 300 }]));
-    assert_eq!(written(true, |w| w.hole(0)), (vec![1], vec![Cut { at: 2, len: 0 }]));
+    assert_eq!(written(false, |w| w.hole(300)), (vec![0, 0, 1, 44], vec![RecordsHole { at: 5, len: 300 }]));
+    assert_eq!(written(true, |w| w.hole(300)), (vec![0xad, 2], vec![RecordsHole { at: 3, len: 300 }]));
+    assert_eq!(written(true, |w| w.hole(0)), (vec![1], vec![RecordsHole { at: 2, len: 0 }]));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request, topic_name};
 use crate::cluster::{shown, until};
-use crate::harness::Place;
+use crate::harness::BrokerPlacement;
 use crate::raw::Connection;
 use crate::replication::{Nodes, signal};
 
@@ -64,7 +64,7 @@ fn a_leader_knows_its_idle_follower_after_its_log_has_moved() {
     let dir = |id: i32| second.path().join(id.to_string());
     let nodes = Nodes::start_at(3, |id| {
         let options = [LONG_SESSION[0], LONG_SESSION[1], "--data", dir(id).to_str().unwrap()].map(str::to_owned);
-        (Place::default(), options.into())
+        (BrokerPlacement::default(), options.into())
     });
     let (topic, index, leader, follower) = pair(&nodes);
     let until_known = || {

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::{Cluster, ListenerSecurity, TOPIC, ids};
-use crate::harness::{Place, ottla_binary};
+use crate::harness::{BrokerPlacement, ottla_binary};
 use crate::tools::output_of;
 
 /// The brokers of a cluster whose first node is its only controller.
@@ -75,7 +75,7 @@ fn records_survive_a_recovery_from_a_controller_that_lagged() {
     let moved = cluster.until("it exists", &["topic", "describe", "moved"], |_| true);
     let unknown = BROKERS.into_iter().find(|id| !ids(&moved["partitions"][0]["replicas"]).contains(id)).unwrap();
     let lagging = 5;
-    cluster.join_at(Place::default(), role("controller"));
+    cluster.join_at(BrokerPlacement::default(), role("controller"));
     cluster.until("the controller has all metadata", &["cluster", "quorum"], |quorum| {
         quorum["replicas"].as_array().unwrap().iter().any(|node| node["id"] == lagging && node["lag"] == 0)
     });
@@ -121,7 +121,7 @@ fn the_last_node_serves_after_a_recovery_and_an_election() {
 fn with_separate_controller() -> Cluster {
     let mut cluster = Cluster::empty(ListenerSecurity::Open);
     for name in ["controller", "broker", "broker", "broker"] {
-        cluster.join_at(Place::default(), role(name));
+        cluster.join_at(BrokerPlacement::default(), role(name));
     }
     cluster.asked = BROKERS[0];
     cluster.with_records()

@@ -4,7 +4,7 @@ use rustix::process::Signal;
 
 use super::elections::until_waiting;
 use super::{Cluster, ListenerSecurity, TOPIC, ids};
-use crate::harness::Place;
+use crate::harness::BrokerPlacement;
 use crate::replication::disks::Disks;
 use crate::replication::network::{Network, NetworkFault, address};
 use crate::replication::signal;
@@ -97,7 +97,7 @@ fn the_network_divides_the_nodes(access: ListenerSecurity) {
     Network::run(3, |network| {
         let mut cluster = Cluster::start_at(access, |id| {
             let listener = format!("listeners=PLAINTEXT://{}:9092", address(id as usize));
-            let place = Place { network: Some(network.process(id)), ..Place::default() };
+            let place = BrokerPlacement { network: Some(network.process(id)), ..BrokerPlacement::default() };
             (place, vec!["--cluster".to_owned(), "--set".to_owned(), listener])
         });
         cluster.asked = 2;
@@ -171,7 +171,7 @@ fn on_disks(access: ListenerSecurity, options: &[&str]) -> (Vec<Disks>, Cluster)
     let disks: Result<Vec<Disks>, String> = (0..3).map(|_| Disks::mount()).collect();
     let disks = disks.unwrap_or_else(|reason| testkit::cannot_run(reason));
     let cluster = Cluster::start_at(access, |id| {
-        let place = Place { log_dirs: vec![disks[id as usize - 1].path(0).join("data")], network: None };
+        let place = BrokerPlacement { log_dirs: vec![disks[id as usize - 1].path(0).join("data")], network: None };
         (place, options.iter().map(|&option| option.to_owned()).collect())
     });
     (disks, cluster)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::batch::{self, Identity, Record};
-use crate::harness::{Broker, Place};
+use crate::harness::{Broker, BrokerPlacement};
 use crate::operations::http::{address_in, get};
 use crate::raw::Connection;
 use crate::replication::{Nodes, log_bytes};
@@ -12,7 +12,7 @@ use crate::transactions::writer::{Writer, coordinator_of};
 
 fn start() -> Nodes {
     let options = ["--metrics", "127.0.0.1:0", "--set", "log.cleaner.backoff.ms=20"];
-    Nodes::start_at(3, |_| (Place::default(), options.map(str::to_owned).into()))
+    Nodes::start_at(3, |_| (BrokerPlacement::default(), options.map(str::to_owned).into()))
 }
 
 /// Returns the value of a metric without labels. A node has another port for its metrics after each start.

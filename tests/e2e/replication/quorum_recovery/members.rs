@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::voters;
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, NEEDS_OPERATOR, PATIENCE, Place, lines_of, serve, unused_address};
+use crate::harness::{Broker, NEEDS_OPERATOR, PATIENCE, BrokerPlacement, lines_of, serve, unused_address};
 use crate::operations::http::{address_in, get};
 use crate::replication::{Nodes, options, signal};
 use crate::tools::{output_of, run};
@@ -169,7 +169,7 @@ fn a_node_that_has_stopped_gets_no_vote() {
 #[test]
 fn votes_move_to_racks_that_join() {
     let rack = |id: i32| format!("broker.rack={}", ["a", "a", "b", "c"][id as usize - 1]);
-    let nodes = Nodes::start_at(4, |id| (Place::default(), vec!["--set".to_owned(), rack(id)]));
+    let nodes = Nodes::start_at(4, |id| (BrokerPlacement::default(), vec!["--set".to_owned(), rack(id)]));
     until(nodes.node(4), &["cluster", "quorum"], |quorum| matches!(voters(quorum)[..], [1 | 2, 3, 4]));
     nodes.create("after", &[]);
 }

@@ -13,7 +13,7 @@ use super::identity_provider::IdentityProvider;
 use super::jwks_server::{JwksServer, Reply};
 use super::password_file;
 use crate::cli::json_lines;
-use crate::harness::{Broker, Place, ottla_binary, unused_address};
+use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_address};
 use crate::operations::http::{get, observed};
 use crate::raw::{Connection, error_name};
 use crate::security::tls::certificates::{Certificates, now_ms};
@@ -160,7 +160,7 @@ fn keys_come_through_the_proxy_of_the_environment() {
     let trusting = trusting(&certificates);
     command.args(TOKENS.into_iter().chain([&*listener, url, &trusting]).flat_map(|setting| ["--set", setting]));
     command.arg("--data").arg(home.path().join("data"));
-    let mut broker = Broker::of_program(&command, address, home, Place::default());
+    let mut broker = Broker::of_program(&command, address, home, BrokerPlacement::default());
     broker.start_again();
     assert!(accepts(&broker, &provider));
 }

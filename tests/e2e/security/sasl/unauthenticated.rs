@@ -8,8 +8,8 @@ use kafka_protocol::protocol::Encodable as _;
 use wire::ApiKey;
 
 use super::fixture::{SaslFixture, choose};
-use crate::fuzz::random::{Random, Words};
-use crate::fuzz::subject::{SUBJECTS, Subject};
+use crate::fuzz::random::{Random, ValuePool};
+use crate::fuzz::subject::{MESSAGE_TYPES, MessageType};
 use crate::raw::{Connection, sized};
 use crate::storage::kafka_logs::tree;
 
@@ -17,7 +17,7 @@ use crate::storage::kafka_logs::tree;
 const OF_LOGINS: [ApiKey; 3] = [ApiKey::SASL_HANDSHAKE, ApiKey::API_VERSIONS, ApiKey::SASL_AUTHENTICATE];
 
 /// Returns a valid request of this type and version as a frame.
-fn request(subject: &Subject, version: i16, words: &'static Words) -> Vec<u8> {
+fn request(subject: &MessageType, version: i16, words: &'static ValuePool) -> Vec<u8> {
     let mut frame = BytesMut::new();
     let header = RequestHeader::default().with_request_api_key(subject.key.0).with_request_api_version(version);
     header.encode(&mut frame, if version >= subject.flexible { 2 } else { 1 }).unwrap();
@@ -31,11 +31,11 @@ fn request(subject: &Subject, version: i16, words: &'static Words) -> Vec<u8> {
 fn a_client_that_has_not_logged_in_can_use_no_api() {
     let mut scene = SaslFixture::start(&[], &[]);
     // No request has the address of a host.
-    let words = Box::leak(Box::new(Words { strings: vec![""], ids: Vec::new(), records: vec![b""] }));
-    let is_request = |subject: &&Subject| subject.name.ends_with("Request") && !OF_LOGINS.contains(&subject.key);
+    let words = Box::leak(Box::new(ValuePool { strings: vec![""], ids: Vec::new(), records: vec![b""] }));
+    let is_request = |subject: &&MessageType| subject.name.ends_with("Request") && !OF_LOGINS.contains(&subject.key);
     let before = tree(&scene.broker.data_dir());
     let mut refused = BTreeSet::from(OF_LOGINS);
-    for subject in SUBJECTS.iter().filter(is_request) {
+    for subject in MESSAGE_TYPES.iter().filter(is_request) {
         for version in subject.versions.min..=subject.versions.max {
             let request = request(subject, version, words);
             for has_begun in [false, true] {

@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 use tempfile::TempDir;
 
 use crate::cli::json_lines;
-use crate::harness::{Broker, Place, ottla_binary, unused_address};
+use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_address};
 use crate::tools::run;
 
 const PAGE: &str = include_str!("../../../../docs/secure-cluster.md");
@@ -60,7 +60,7 @@ impl Operator {
             let node = node_of(line);
             self.stop(node);
             let (command, address) = (self.command(&format!("exec {line}")), self.addresses[node - 1].clone());
-            let mut broker = Broker::of_program(&command, address, tempfile::tempdir().unwrap(), Place::default());
+            let mut broker = Broker::of_program(&command, address, tempfile::tempdir().unwrap(), BrokerPlacement::default());
             broker.start_again();
             self.nodes.insert(node, broker);
             return Some(node);

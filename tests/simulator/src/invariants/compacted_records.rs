@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use broker::simulated::Partition as Replica;
-use record::{Batch, Limits, Offset, ProducerId, TransactionMarker, TransactionResult};
+use record::{Batch, DecompressionLimits, Offset, ProducerId, TransactionMarker, TransactionResult};
 use storage::ReadOptions;
 
 use crate::network::packet::KeyedRecord;
@@ -136,7 +136,8 @@ fn records(batch: &Batch<'_>) -> Vec<(Offset, KeyedRecord)> {
         return marker.map(|marker| (header.base_offset, marker)).into_iter().collect();
     }
     let (transaction, mut scratch) = (header.attributes.is_transactional().then_some(header.producer_id), Vec::new());
-    let records = batch.records(&Limits::default(), &mut scratch).expect("the simulator writes valid batches");
+    let records =
+        batch.records(&DecompressionLimits::default(), &mut scratch).expect("the simulator writes valid batches");
     let keyed = |record: record::Record<'_>| {
         let value = record.value.and_then(|value| value.try_into().ok()).map(u64::from_be_bytes);
         Some((record.offset, KeyedRecord::Value { key: *record.key?.first()?, value, transaction }))

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use broker::simulated::{JoinRequest, LeaderAnswer, Membership, NodeState, PartitionKey};
-use controller::Refused;
+use controller::RequestError;
 use metadata::{Intent, LogEnd};
-use observer::{Address, Answer, FetchAnswer, FetchPosition, Leader, SnapshotAnswer};
+use observer::{ControllerAddress, FetchAnswer, FetchResult, NextMetadataFetch, ReportedLeader, SnapshotAnswer};
 use quorum::Roster;
 use record::{Offset, ProducerId, TransactionResult, Uuid};
 use wire::messages::fetch::FetchRequest;
@@ -20,7 +20,7 @@ pub(crate) const CLIENT: MachineId = 0;
 #[derive(Clone, Debug)]
 pub(crate) enum Packet {
     /// A message between two members of the quorum.
-    Quorum(quorum::Message),
+    Quorum(quorum::RaftMessage),
     /// A request, with a number that its response repeats.
     Request(u64, Request),
     /// The response to the request with this number.
@@ -56,7 +56,7 @@ impl Packet {
 /// A request to a node.
 #[derive(Clone, Debug)]
 pub(crate) enum Request {
-    Fetch(FetchPosition),
+    Fetch(NextMetadataFetch),
     Controller(controller::Request),
     Produce(NewRecord),
     /// A fetch of a follower.
@@ -95,7 +95,7 @@ pub(crate) enum KeyedRecord {
 #[derive(Clone, Debug)]
 pub(crate) enum Response {
     Fetch(MetadataFetchResponse),
-    Controller(Result<controller::Answer, Refused>),
+    Controller(Result<controller::Answer, RequestError>),
     /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
@@ -130,7 +130,7 @@ pub(crate) enum JoinResponse {
 #[derive(Clone, Debug)]
 pub(crate) struct MetadataFetchResponse {
     pub(crate) error_code: i16,
-    pub(crate) leader: Leader,
+    pub(crate) leader: ReportedLeader,
     pub(crate) content: MetadataLogPart,
 }
 
@@ -145,7 +145,7 @@ pub(crate) enum MetadataLogPart {
 
 impl MetadataFetchResponse {
     /// Returns the response in the type of the observer.
-    pub(crate) fn answer(&self) -> Answer<'_> {
+    pub(crate) fn answer(&self) -> FetchResult<'_> {
         let (error_code, leader) = (self.error_code, self.leader.clone());
         let mut fetched = FetchAnswer {
             error_code,
@@ -163,16 +163,16 @@ impl MetadataFetchResponse {
             MetadataLogPart::Checkpoint(id) => fetched.snapshot_id = Some(*id),
             MetadataLogPart::Part { id, size, position, bytes } => {
                 let (id, size, position) = (*id, *size, *position);
-                return Answer::Snapshot(SnapshotAnswer { error_code, leader, id, size, position, bytes });
+                return FetchResult::Snapshot(SnapshotAnswer { error_code, leader, id, size, position, bytes });
             }
         }
-        Answer::Fetch(fetched)
+        FetchResult::Fetch(fetched)
     }
 }
 
 /// Returns the address of a node.
-pub(crate) fn address(node: MachineId) -> Address {
-    Address { host: Arc::from("node"), port: port(node) }
+pub(crate) fn address(node: MachineId) -> ControllerAddress {
+    ControllerAddress { host: Arc::from("node"), port: port(node) }
 }
 
 /// Returns the port of a node.

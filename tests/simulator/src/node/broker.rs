@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::LeaderAnswer;
-use controller::{Answer, Heartbeat, Refused};
+use controller::{Answer, Heartbeat, RequestError};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
 use metadata::{Image, Intent, Refusal, Reply, directory};
-use observer::{Action, End, Life, LifeAnswer, Registration, Timing};
+use observer::{
+    LifecycleAction, LifecycleOutcome, LifecycleResponse, LifecycleStateMachine, LifecycleTimeouts, Registration,
+};
 use record::BrokerId;
 use wire::messages::fetch::FetchRequest;
 
@@ -28,7 +30,7 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 /// A simulated broker: its registration, its lifecycle, its copy of the metadata and its logs.
 pub(crate) struct SimBroker {
     registration: RegisterBroker,
-    pub(crate) lifecycle: Life,
+    pub(crate) lifecycle: LifecycleStateMachine,
     pub(crate) image: Arc<Image>,
     pub(crate) logs: HostedLogs,
     replication: Replication,
@@ -48,10 +50,16 @@ struct LifecycleRequest {
 }
 
 impl SimBroker {
-    pub(crate) fn new(registration: RegisterBroker, timing: Timing, logs: HostedLogs, now: Duration) -> SimBroker {
+    pub(crate) fn new(
+        registration: RegisterBroker,
+        timing: LifecycleTimeouts,
+        logs: HostedLogs,
+        now: Duration,
+    ) -> SimBroker {
         let continued_epoch = logs.replicas.continued_epoch();
         let registration = RegisterBroker { continued_epoch, ..registration };
-        let lifecycle = Life::new(registration.id, registration.incarnation, logs.previous_epoch(), timing, now);
+        let lifecycle =
+            LifecycleStateMachine::new(registration.id, registration.incarnation, logs.previous_epoch(), timing, now);
         let (image, replication) = (Arc::new(Image::new(registration.cluster_id)), Replication::default());
         SimBroker { registration, lifecycle, image, logs, replication, is_behind: false, call: None, reports_at: now }
     }
@@ -92,14 +100,16 @@ impl SimBroker {
         }
         if self.call.is_some_and(|call| now >= call.sent_at + TIMEOUT) {
             self.call = None;
-            self.lifecycle.received(LifeAnswer::Nothing, now);
+            self.lifecycle.received(LifecycleResponse::Nothing, now);
         }
         let (request, epoch) = match self.lifecycle.next(now) {
-            Action::Wait(_) => return Ok(()),
-            Action::End(End::Stopped { .. }) => return Err(ProcessExit::Stopped),
-            Action::End(End::Refused(refusal)) => return Err(ProcessExit::Refused(refusal.to_string())),
-            Action::Register(registration) => (self.registration(registration), None),
-            Action::Heartbeat(heartbeat) => {
+            LifecycleAction::Wait(_) => return Ok(()),
+            LifecycleAction::End(LifecycleOutcome::Stopped { .. }) => return Err(ProcessExit::Stopped),
+            LifecycleAction::End(LifecycleOutcome::Refused(refusal)) => {
+                return Err(ProcessExit::Refused(refusal.to_string()));
+            }
+            LifecycleAction::Register(registration) => (self.registration(registration), None),
+            LifecycleAction::Heartbeat(heartbeat) => {
                 let epoch = heartbeat.epoch;
                 let heartbeat = Heartbeat {
                     broker: self.id(),
@@ -117,22 +127,22 @@ impl SimBroker {
                 self.call = Some(LifecycleRequest { id, sent_at: now, epoch });
                 out.push((node, Packet::Request(id, Request::Controller(request))));
             }
-            None => self.lifecycle.received(LifeAnswer::Nothing, now),
+            None => self.lifecycle.received(LifecycleResponse::Nothing, now),
         }
         Ok(())
     }
 
     /// Passes the response to a request of this broker to its lifecycle.
-    pub(crate) fn receive(&mut self, id: u64, response: &Result<Answer, Refused>, now: Duration) {
+    pub(crate) fn receive(&mut self, id: u64, response: &Result<Answer, RequestError>, now: Duration) {
         if self.replication.altered(&mut self.logs, id, response) {
             return;
         }
         let Some(call) = self.call.take_if(|call| call.id == id) else { return };
         let answer = match (response, call.epoch) {
             (Ok(Answer::Change(Reply::RegisterBroker(epoch))), None) => {
-                LifeAnswer::Registration { error_code: 0, epoch: epoch.0 }
+                LifecycleResponse::Registration { error_code: 0, epoch: epoch.0 }
             }
-            (Ok(Answer::Heartbeat(reply)), Some(epoch)) => LifeAnswer::Heartbeat {
+            (Ok(Answer::Heartbeat(reply)), Some(epoch)) => LifecycleResponse::Heartbeat {
                 epoch,
                 error_code: 0,
                 is_fenced: reply.is_fenced,
@@ -141,9 +151,9 @@ impl SimBroker {
             (response, epoch) => {
                 let error_code = response.as_ref().map_or_else(error_code, |_| UNKNOWN_SERVER_ERROR);
                 match epoch {
-                    None => LifeAnswer::Registration { error_code, epoch: -1 },
+                    None => LifecycleResponse::Registration { error_code, epoch: -1 },
                     Some(epoch) => {
-                        LifeAnswer::Heartbeat { epoch, error_code, is_fenced: true, should_shut_down: false }
+                        LifecycleResponse::Heartbeat { epoch, error_code, is_fenced: true, should_shut_down: false }
                     }
                 }
             }
@@ -216,13 +226,17 @@ const DUPLICATE_BROKER_REGISTRATION: i16 = 101;
 const BROKER_ID_NOT_REGISTERED: i16 = 102;
 
 /// Returns Kafka's error code for a refused request, as the node sends it.
-fn error_code(refused: &Refused) -> i16 {
+fn error_code(refused: &RequestError) -> i16 {
     match refused {
-        Refused::NotController => NOT_CONTROLLER,
-        Refused::Refusal(_) if protocol_rules::is_broken(ProtocolRule::ForgottenBrokersRegisterAgain) => NOT_CONTROLLER,
-        Refused::Refusal(Refusal::StaleBrokerEpoch { .. } | Refusal::EpochOfUnknownBroker(_)) => STALE_BROKER_EPOCH,
-        Refused::Refusal(Refusal::BrokerIdNotRegistered(_)) => BROKER_ID_NOT_REGISTERED,
-        Refused::Refusal(Refusal::DuplicateBrokerRegistration(_)) => DUPLICATE_BROKER_REGISTRATION,
+        RequestError::NotController => NOT_CONTROLLER,
+        RequestError::Refusal(_) if protocol_rules::is_broken(ProtocolRule::ForgottenBrokersRegisterAgain) => {
+            NOT_CONTROLLER
+        }
+        RequestError::Refusal(Refusal::StaleBrokerEpoch { .. } | Refusal::EpochOfUnknownBroker(_)) => {
+            STALE_BROKER_EPOCH
+        }
+        RequestError::Refusal(Refusal::BrokerIdNotRegistered(_)) => BROKER_ID_NOT_REGISTERED,
+        RequestError::Refusal(Refusal::DuplicateBrokerRegistration(_)) => DUPLICATE_BROKER_REGISTRATION,
         _ => UNKNOWN_SERVER_ERROR,
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{Membership, NO_ANSWER, NodeState, Place, StartingNode, Step};
+use broker::simulated::{BootstrapStep, Membership, NO_ANSWER, NodeState, RejoinOutcome, StartingNode};
 use quorum::Roster;
 use record::Uuid;
 
@@ -138,21 +138,23 @@ impl ClusterDiscovery {
 
     fn decide(&mut self, now: Duration, out: &mut Outbox) -> Result<(), ProcessExit> {
         match self.node.decide()? {
-            Step::Found => self.stage = DiscoveryStage::Done(None),
-            Step::Continue(own) => match self.node.find_place(&self.rosters, now - self.started_at)? {
-                Place::Same => self.stage = DiscoveryStage::Done(Some(own)),
-                Place::New(through) => self.join(own.cluster, through, now, out),
-                Place::Unknown => {
+            BootstrapStep::Found => self.stage = DiscoveryStage::Done(None),
+            BootstrapStep::Continue(own) => match self.node.find_place(&self.rosters, now - self.started_at)? {
+                RejoinOutcome::Same => self.stage = DiscoveryStage::Done(Some(own)),
+                RejoinOutcome::New(through) => self.join(own.cluster, through, now, out),
+                RejoinOutcome::Unknown => {
                     "the node waits for its cluster".clone_into(&mut self.reason);
                     self.begin(DiscoveryStage::Pausing, now + PAUSE);
                 }
-                Place::Taken(by) => return Err(ProcessExit::Refused(format!("the node is a copy of node {by}"))),
+                RejoinOutcome::Taken(by) => {
+                    return Err(ProcessExit::Refused(format!("the node is a copy of node {by}")));
+                }
             },
-            Step::Join { cluster, through } => {
+            BootstrapStep::Join { cluster, through } => {
                 let ports = through.iter().filter_map(|address| address.rsplit_once(':')?.1.parse().ok());
                 self.join(cluster, ports.collect(), now, out);
             }
-            Step::Wait { reason, founder } => {
+            BootstrapStep::Wait { reason, founder } => {
                 (self.reason, self.founder) = (reason, founder);
                 self.begin(DiscoveryStage::Pausing, now + PAUSE);
             }

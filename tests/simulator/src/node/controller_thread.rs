@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use controller::{Controller, Effects, Now, Request, Ticket};
+use controller::{Controller, Effects, Now, Request, RequestTicket};
 use host::Rng;
 use metadata::Intent;
-use quorum::Message;
+use quorum::RaftMessage;
 
 use super::process_exit::ProcessExit;
 use crate::network::packet::{MachineId, Outbox, Packet, Response};
@@ -21,9 +21,9 @@ const VALIDATION: Duration = Duration::from_millis(40);
 pub(crate) struct ControllerThread {
     tickets: u64,
     /// The senders of the requests, with the numbers of their requests.
-    asked: BTreeMap<Ticket, (MachineId, u64)>,
+    asked: BTreeMap<RequestTicket, (MachineId, u64)>,
     /// The requests that take [`VALIDATION`]. All others take no time.
-    costly: BTreeSet<Ticket>,
+    costly: BTreeSet<RequestTicket>,
     busy_until: Duration,
 }
 
@@ -31,7 +31,7 @@ impl ControllerThread {
     /// Passes a request to the controller. `call` is the sender with its number of the request.
     pub(crate) fn request(&mut self, controller: &mut Controller, call: (MachineId, u64), request: Request) {
         self.tickets += 1;
-        let ticket = Ticket(self.tickets);
+        let ticket = RequestTicket(self.tickets);
         if matches!(&request, Request::Change(Intent::CreateTopics(wanted)) if wanted.validate_only) {
             self.costly.insert(ticket);
         }
@@ -76,7 +76,7 @@ impl ControllerThread {
 }
 
 /// Tells the quorum whether the network took a message. A real connection reports this, too.
-pub(crate) fn report(controller: &mut Controller, message: &Message, is_sent: bool) {
+pub(crate) fn report(controller: &mut Controller, message: &RaftMessage, is_sent: bool) {
     let to = message.to().into();
     if message.is_snapshot() {
         controller.quorum_mut().report_snapshot(to, is_sent);

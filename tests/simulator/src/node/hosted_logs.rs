@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{Appended, PartitionKey, Replicas};
+use broker::simulated::{PartitionKey, SimulatedReplicas, UnacknowledgedBatch};
 use host::{Clock, Disk, SimClock};
 use metadata::{Image, Topic};
 use record::{
-    BatchBuilder, BrokerId, Compression, Limits, Offset, PartitionIndex, ProducerEpoch, Timestamp, TransactionMarker,
-    Uuid,
+    BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, Timestamp,
+    TransactionMarker, Uuid,
 };
-use storage::{LastStop, LeftoverKind, Log, LogDir, ReadOptions, TransactionEnd};
+use storage::{LastShutdown, LeftoverKind, Log, LogDir, ReadOptions, TransactionEnd};
 
 use super::process_exit::ProcessExit;
 use crate::invariants::metadata_history::MetadataHistory;
@@ -24,8 +24,8 @@ use crate::topic_settings::{MAX_LAG, topic_config};
 pub(crate) struct HostedLogs {
     pub(crate) id: BrokerId,
     dir: Arc<LogDir>,
-    stop: LastStop,
-    pub(crate) replicas: Replicas,
+    stop: LastShutdown,
+    pub(crate) replicas: SimulatedReplicas,
     clock: SimClock,
     now: Duration,
     /// The logs on the disk that are not open yet; `None` until the logs were compared with the cluster metadata.
@@ -44,7 +44,7 @@ impl HostedLogs {
         let stop = dir.last_use()?.stop;
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
-        let replicas = Replicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
+        let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
         Ok(HostedLogs { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
     }
 
@@ -147,7 +147,7 @@ impl HostedLogs {
     }
 
     /// Appends a record. Returns `None` if the broker refuses it.
-    pub(crate) fn append(&self, record: NewRecord) -> Option<Appended> {
+    pub(crate) fn append(&self, record: NewRecord) -> Option<UnacknowledgedBatch> {
         let (partition, now) =
             (self.replicas.partition(record.partition)?, Timestamp(NOW.0 + self.now.as_millis() as i64));
         let mut batch = BatchBuilder::new(Compression::None);
@@ -163,10 +163,10 @@ impl HostedLogs {
                 let marker = TransactionMarker { result, coordinator_epoch: 0 };
                 let end =
                     TransactionEnd { producer_id, producer_epoch: ProducerEpoch(0), marker, has_own_epoch: false };
-                return Appended::marker(partition, &end, now);
+                return UnacknowledgedBatch::marker(partition, &end, now);
             }
         };
-        Appended::batch(partition, &batch.build(), now)
+        UnacknowledgedBatch::batch(partition, &batch.build(), now)
     }
 
     /// Returns the value of a record; `None` if the log doesn't have it.
@@ -176,8 +176,11 @@ impl HostedLogs {
         reader.read(offset, ReadOptions::up_to(reader.end())).ok()??.read_into(&mut bytes).ok()?;
         let mut scratch = Vec::new();
         let batch = record::batches(&bytes).flatten().next()?;
-        let record =
-            batch.records(&Limits::default(), &mut scratch).ok()?.flatten().find(|record| record.offset == offset)?;
+        let record = batch
+            .records(&DecompressionLimits::default(), &mut scratch)
+            .ok()?
+            .flatten()
+            .find(|record| record.offset == offset)?;
         Some(u64::from_be_bytes(record.value?.try_into().ok()?))
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use controller::{Controller, Now, PROBE_INTERVAL, Probe, ProbedListeners};
+use controller::{Controller, Now, PROBE_INTERVAL, ProbeResult, ProbedListeners};
 use record::BrokerId;
 
 use super::request_ids::RequestIds;
@@ -46,7 +46,7 @@ impl LivenessProbes {
             let Some(address) = port.map(MachineId::from) else { continue };
             let known = before.get(&address);
             if known.is_some_and(|known| known.is_awaited) {
-                controller.probed(target.node, Probe::Unanswered, now);
+                controller.probed(target.node, ProbeResult::Unanswered, now);
             }
             let is_connected = known.is_some_and(|known| known.is_connected);
             self.targets.insert(address, ProbedNode { id: target.node, is_awaited: true, is_connected });
@@ -59,7 +59,7 @@ impl LivenessProbes {
         let Some(target) = self.targets.get_mut(&from) else { return };
         target.is_awaited = !runs;
         if std::mem::replace(&mut target.is_connected, runs) || runs {
-            controller.probed(target.id, if runs { Probe::Answered } else { Probe::Refused }, now);
+            controller.probed(target.id, if runs { ProbeResult::Answered } else { ProbeResult::Refused }, now);
         }
     }
 }

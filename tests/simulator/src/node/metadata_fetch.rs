@@ -1,8 +1,8 @@
 //! The controller's side of a fetch of the metadata log, with the errors that Apache Kafka's controllers return.
 
-use controller::{Controller, FetchStart};
+use controller::{Controller, FetchPositionCheck};
 use metadata::LogEnd;
-use observer::{FetchPosition, Leader, Wanted};
+use observer::{FetchTarget, NextMetadataFetch, ReportedLeader};
 use record::{BrokerId, Offset};
 
 use crate::network::packet::{MetadataFetchResponse, MetadataLogPart, address};
@@ -19,7 +19,7 @@ const SNAPSHOT_NOT_FOUND: i16 = 98;
 const MAX_BYTES: u32 = 3_000;
 
 /// Returns the response of `controller` to a fetch, and whether it has news, so that it needn't wait.
-pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (MetadataFetchResponse, bool) {
+pub(crate) fn fetch(controller: &Controller, position: &NextMetadataFetch) -> (MetadataFetchResponse, bool) {
     let epoch = controller.quorum().epoch();
     let is_served =
         controller.is_active() || protocol_rules::is_broken(ProtocolRule::OnlyTheActiveControllerServesTheLog);
@@ -31,17 +31,17 @@ pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (Metad
     };
     let leader = controller.quorum().leader().unwrap_or(BrokerId::NONE);
     let leader_address = (leader != BrokerId::NONE).then(|| address(leader.0));
-    let leader = Leader { id: leader, epoch, address: leader_address };
+    let leader = ReportedLeader { id: leader, epoch, address: leader_address };
     if error_code != NONE {
         let content = MetadataLogPart::Records { high_watermark: Offset(-1), records: Vec::new() };
         return (MetadataFetchResponse { error_code, leader, content }, true);
     }
     let (error_code, content, is_news) = match position.wanted {
-        Wanted::Log { end, high_watermark } => {
+        FetchTarget::Log { end, high_watermark } => {
             let (content, is_news) = log(controller, end, high_watermark);
             (NONE, content, is_news)
         }
-        Wanted::Snapshot { id, position } => {
+        FetchTarget::Snapshot { id, position } => {
             let (error_code, content) = part(controller, id, position);
             (error_code, content, true)
         }
@@ -52,7 +52,7 @@ pub(crate) fn fetch(controller: &Controller, position: &FetchPosition) -> (Metad
 fn log(controller: &Controller, end: LogEnd, known: Offset) -> (MetadataLogPart, bool) {
     let log = controller.log();
     match log.locate(end.offset, end.epoch) {
-        FetchStart::Here => {
+        FetchPositionCheck::Here => {
             let (high_watermark, mut records) = (log.end().offset, Vec::new());
             if let Some(slice) = log.read(end.offset, MAX_BYTES) {
                 slice.read_into(&mut records).expect("the log can be read");
@@ -60,8 +60,8 @@ fn log(controller: &Controller, end: LogEnd, known: Offset) -> (MetadataLogPart,
             let is_news = !records.is_empty() || high_watermark > known;
             (MetadataLogPart::Records { high_watermark, records }, is_news)
         }
-        FetchStart::Checkpoint(checkpoint) => (MetadataLogPart::Checkpoint(checkpoint.end), true),
-        FetchStart::Diverging(end) => (MetadataLogPart::Diverging(end), true),
+        FetchPositionCheck::Checkpoint(checkpoint) => (MetadataLogPart::Checkpoint(checkpoint.end), true),
+        FetchPositionCheck::Diverging(end) => (MetadataLogPart::Diverging(end), true),
     }
 }
 

@@ -11,7 +11,7 @@ use metadata::decide::RegisterBroker;
 use metadata::features::FOUNDING_FEATURES;
 use metadata::records::{FeatureRange, VoterEndpoint};
 use metadata::{Endpoint, SecurityProtocol};
-use quorum::{Change, Options, Quorum, Start};
+use quorum::{MembershipChange, Options, Quorum, StartMode};
 use record::{BrokerId, Uuid};
 
 use crate::network::packet::{MachineId, port};
@@ -42,7 +42,7 @@ impl PreformedCluster {
             CONTROLLERS.map(|node| (node, create(node, &disks[&node]))).collect();
         for node in CONTROLLERS.skip(1) {
             let member = quorums[&node].member();
-            for change in [Change::AddLearner(member.clone()), Change::AddVoter(member)] {
+            for change in [MembershipChange::AddLearner(member.clone()), MembershipChange::AddVoter(member)] {
                 quorums.get_mut(&1).expect("node 1 founds").change(&change).expect("node 1 leads");
                 settle(&mut quorums);
             }
@@ -60,7 +60,7 @@ impl PreformedCluster {
 /// Returns the options with which a node opens its cluster metadata.
 pub(crate) fn options(node: MachineId) -> Options {
     let endpoint = VoterEndpoint { listener: "CONTROLLER".into(), host: "node".into(), port: port(node) };
-    let start = if node == 1 { Start::Bootstrap } else { Start::Join };
+    let start = if node == 1 { StartMode::Bootstrap } else { StartMode::Join };
     Options { start, ..Options::new(BrokerId(node), vec![endpoint]) }
 }
 

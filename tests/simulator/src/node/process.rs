@@ -4,12 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use broker::simulated::StartedNode;
-use controller::{Answer, Controller, Now, Options, Request as ControllerRequest, UpkeepOptions};
+use controller::{Answer, Controller, Now, Options, PartitionUpkeepOptions, Request as ControllerRequest};
 use host::{Disk, Rng, SimDisk};
 use metadata::decide::ReplicaDefaults;
 use metadata::{Intent, Refusal};
-use observer::{Answer as ObserverAnswer, FetchPosition, Observer, Timing};
-use quorum::{Change, MemberId, Message, Quorum, Replica, Start};
+use observer::{FetchResult as ObserverAnswer, LifecycleTimeouts, NextMetadataFetch, Observer};
+use quorum::{MemberId, MembershipChange, Quorum, QuorumReplica, RaftMessage, StartMode};
 use record::{BrokerId, Offset, Uuid};
 
 use super::broker::SimBroker;
@@ -71,7 +71,7 @@ struct MetadataObserver {
 struct ParkedMetadataFetch {
     from: MachineId,
     id: u64,
-    position: FetchPosition,
+    position: NextMetadataFetch,
     until: Duration,
 }
 
@@ -92,7 +92,7 @@ impl Process {
         let logs = HostedLogs::open(BrokerId(node), &disk, preformed_cluster::LOGS, now.monotonic)?;
         let broker = SimBroker::new(
             preformed_cluster::registration(node, cluster, boot),
-            Timing::default(),
+            LifecycleTimeouts::default(),
             logs,
             now.monotonic,
         );
@@ -143,8 +143,8 @@ impl Process {
             format!("broker {}, {fenced}, metadata up to {}", self.broker.id(), self.broker.image.end().offset);
         let Some(controller) = &self.controller else { return broker };
         let status = controller.quorum().status();
-        let members = |members: &[Replica]| {
-            let name = |Replica { member, .. }: &Replica| {
+        let members = |members: &[QuorumReplica]| {
+            let name = |QuorumReplica { member, .. }: &QuorumReplica| {
                 format!("{}/{}@{}", member.node, member.directory.0[0], address_of(member))
             };
             members.iter().map(name).collect::<Vec<_>>().join(" ")
@@ -155,7 +155,7 @@ impl Process {
     }
 
     /// Tells the quorum whether the network took a message.
-    pub(crate) fn report(&mut self, message: &Message, is_sent: bool) {
+    pub(crate) fn report(&mut self, message: &RaftMessage, is_sent: bool) {
         self.controller.iter_mut().for_each(|controller| controller_thread::report(controller, message, is_sent));
     }
 
@@ -211,7 +211,7 @@ impl Process {
             (Packet::Quorum(_), Some(roster_exchange)) if !roster_exchange.admits(from, out) => {}
             (Packet::Quorum(message), _) => {
                 // The message takes the way through its encoding, as between real nodes. One for an earlier member is refused.
-                let _ = Message::decode(&message.encode()).map(|message| controller.receive(message, now));
+                let _ = RaftMessage::decode(&message.encode()).map(|message| controller.receive(message, now));
             }
             (Packet::Response(_, Response::Probe(runs)), _) => self.probes.answered(controller, from, runs, now),
             (Packet::Request(id, Request::State(greeting)), Some(roster_exchange)) => {
@@ -342,7 +342,7 @@ impl Process {
             let other = (self.node + self.joins % 2) % 3 + 1;
             out.push((
                 other,
-                Packet::Request(id, Request::Controller(ControllerRequest::Members(Change::AddLearner(own)))),
+                Packet::Request(id, Request::Controller(ControllerRequest::Members(MembershipChange::AddLearner(own)))),
             ));
         }
         self.joins_at = now + JOIN_INTERVAL;
@@ -396,7 +396,7 @@ impl Process {
 
 fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<Controller, ProcessExit> {
     let options =
-        quorum::Options { compact_after_bytes: 6_000, start: Start::Join, ..preformed_cluster::options(node) };
+        quorum::Options { compact_after_bytes: 6_000, start: StartMode::Join, ..preformed_cluster::options(node) };
     // A node needs a new directory id only after it has lost the directory.
     let new_id = || match protocol_rules::is_broken(ProtocolRule::ALostDirectoryMakesANewMember) {
         true => preformed_cluster::directory(node),
@@ -406,7 +406,7 @@ fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<
     disk.sync_dir(Path::new("/"))?;
     let quorum = Quorum::open(disk, &Path::new(preformed_cluster::DATA).join("cluster-metadata"), &options, new_id)?;
     let replicas = ReplicaDefaults { node: BrokerId(node), min_insync_replicas: MIN_IN_SYNC, ..Default::default() };
-    let upkeep = UpkeepOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
+    let upkeep = PartitionUpkeepOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
     let options = Options { session_timeout: Duration::from_secs(9), replicas, upkeep };
     Ok(Controller::open(disk, Path::new(preformed_cluster::DATA), quorum, BrokerId(node), &options, now)?)
 }

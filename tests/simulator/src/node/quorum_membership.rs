@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{Admissions, JoinRequest, Membership};
+use broker::simulated::{JoinRequest, Membership, NodeAdmissions};
 use controller::{Controller, Request as ControllerRequest};
 use metadata::Voter;
-use quorum::{Change, MemberId, Status};
+use quorum::{MemberId, MembershipChange, QuorumStatus};
 use record::{BrokerId, Uuid};
 
 use super::request_ids::RequestIds;
@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The requests of other nodes that a member works on.
 pub(crate) struct QuorumMembership {
     cluster: Uuid,
-    admissions: Admissions,
+    admissions: NodeAdmissions,
     /// The requests that this node has passed on, by their new numbers. Each has its sender and its old number.
     forwarded: BTreeMap<u64, (MachineId, u64)>,
     /// The nodes that the quorum is adding, by the numbers of the requests to the own controller.
@@ -39,7 +39,13 @@ pub(crate) struct MemberContext<'a> {
 impl QuorumMembership {
     pub(crate) fn new(cluster: Uuid) -> QuorumMembership {
         let (forwarded, adding) = (BTreeMap::new(), BTreeMap::new());
-        QuorumMembership { cluster, admissions: Admissions::default(), forwarded, adding, announces_at: Duration::ZERO }
+        QuorumMembership {
+            cluster,
+            admissions: NodeAdmissions::default(),
+            forwarded,
+            adding,
+            announces_at: Duration::ZERO,
+        }
     }
 
     /// Answers a node that asks to join, or passes its request on to the active controller.
@@ -71,7 +77,7 @@ impl QuorumMembership {
         })?;
         let number = own.request_ids.next();
         self.adding.insert(number, (from, id, member.node));
-        own.out.push((address_of(&quorum.member()), change(number, Change::AddLearner(member))));
+        own.out.push((address_of(&quorum.member()), change(number, MembershipChange::AddLearner(member))));
         Ok(())
     }
 
@@ -99,7 +105,7 @@ impl QuorumMembership {
         let may_move = !status.standing.is_settled && !own.controller.is_active();
         if let Some(known) = known.filter(|known| known.endpoints != member.endpoints && may_move) {
             let moved = Voter { kraft_versions: known.kraft_versions, ..member };
-            own.out.push((active, change(own.request_ids.next(), Change::Update(moved))));
+            own.out.push((active, change(own.request_ids.next(), MembershipChange::Update(moved))));
         }
     }
 }
@@ -108,12 +114,12 @@ fn own_id(own: &MemberContext<'_>) -> BrokerId {
     own.controller.quorum().member().node
 }
 
-fn change(number: u64, change: Change) -> Packet {
+fn change(number: u64, change: MembershipChange) -> Packet {
     Packet::Request(number, Request::Controller(ControllerRequest::Members(change)))
 }
 
 /// Returns the voters and the learners of a quorum.
-pub(crate) fn members(status: &Status) -> impl Iterator<Item = &Voter> {
+pub(crate) fn members(status: &QuorumStatus) -> impl Iterator<Item = &Voter> {
     status.voters.iter().chain(&status.learners).map(|replica| &replica.member)
 }
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{Appended, LeaderAnswer, ParkedFetch, PartitionKey};
-use controller::{Answer, Refused, Request as ControllerRequest};
+use broker::simulated::{LeaderAnswer, ParkedFetch, PartitionKey, UnacknowledgedBatch};
+use controller::{Answer, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::{Intent, Reply};
 use record::LeaderEpoch;
@@ -52,7 +52,7 @@ struct ParkedReplicaFetch {
 struct PendingProduce {
     from: MachineId,
     id: u64,
-    appended: Appended,
+    appended: UnacknowledgedBatch,
     until: Duration,
 }
 
@@ -94,7 +94,7 @@ impl Replication {
     }
 
     /// Takes the response of a controller. Returns `false` if it belongs to another request.
-    pub(crate) fn altered(&mut self, logs: &mut HostedLogs, id: u64, response: &Result<Answer, Refused>) -> bool {
+    pub(crate) fn altered(&mut self, logs: &mut HostedLogs, id: u64, response: &Result<Answer, RequestError>) -> bool {
         if self.altering.take_if(|(call, _)| *call == id).is_none() {
             return false;
         }

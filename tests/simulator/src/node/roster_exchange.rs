@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{NodeState, Origin, worth_asking};
+use broker::simulated::{NodeState, SimulatedOrigin, worth_asking};
 use controller::Controller;
-use quorum::{Message, Roster, Verdict};
+use quorum::{RaftMessage, Roster, RosterVerdict};
 use record::Uuid;
 
 use super::controller_thread;
@@ -24,14 +24,14 @@ const LONG_PAUSE: Duration = Duration::from_secs(5);
 /// The side of one process in exchanges of rosters, and its connections to other members of the quorum.
 pub(crate) struct RosterExchange {
     cluster: Uuid,
-    origin: Origin,
+    origin: SimulatedOrigin,
     has_vacated: bool,
     /// The addresses that have answered a call of this process, so that they get its messages.
     connected: BTreeSet<MachineId>,
     /// The addresses that have called this process, so that it takes their messages.
     callers: BTreeSet<MachineId>,
     /// The messages that wait for a connection.
-    queued: BTreeMap<MachineId, Vec<Message>>,
+    queued: BTreeMap<MachineId, Vec<RaftMessage>>,
     /// The addresses that the answers to calls have named.
     told: BTreeSet<MachineId>,
     next_calls: Duration,
@@ -39,7 +39,7 @@ pub(crate) struct RosterExchange {
 }
 
 impl RosterExchange {
-    pub(crate) fn new(cluster: Uuid, origin: Origin) -> RosterExchange {
+    pub(crate) fn new(cluster: Uuid, origin: SimulatedOrigin) -> RosterExchange {
         RosterExchange {
             cluster,
             origin,
@@ -67,7 +67,7 @@ impl RosterExchange {
     pub(crate) fn send(
         &mut self,
         controller: &Controller,
-        message: Message,
+        message: RaftMessage,
         request_ids: &mut RequestIds,
         out: &mut Outbox,
     ) {
@@ -135,13 +135,13 @@ impl RosterExchange {
     fn meet(&self, controller: &mut Controller, theirs: &Roster) -> Result<(), ProcessExit> {
         let own = self.roster(controller);
         // A new member has no metadata by which it could tell a roster from before it joined.
-        let is_new = |verdict| verdict == Verdict::Forgotten && own.voters.is_empty();
+        let is_new = |verdict| verdict == RosterVerdict::Forgotten && own.voters.is_empty();
         match own.judge(theirs) {
-            verdict if verdict == Verdict::Current || is_new(verdict) => {
+            verdict if verdict == RosterVerdict::Current || is_new(verdict) => {
                 controller.quorum_mut().meet(theirs);
                 Ok(())
             }
-            verdict @ (Verdict::Outdated | Verdict::Forgotten) => {
+            verdict @ (RosterVerdict::Outdated | RosterVerdict::Forgotten) => {
                 // The finding is stored before the process ends, because the next start acts on it.
                 self.origin.remember(&own, theirs)?;
                 Err(ProcessExit::Crashed(format!("{verdict:?}, as node {} shows", address_of(&theirs.own))))

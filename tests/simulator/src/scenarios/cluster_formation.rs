@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorum::Status;
+use quorum::QuorumStatus;
 use record::BrokerId;
 
 use super::operation::Operation;
@@ -54,7 +54,8 @@ fn grow_beside_dead_node(world: &mut World) -> Result<(), Violation> {
     let third = world.add(empty_disk(), NodeSettings { join: vec![1], ..NodeSettings::default() });
     world.until(|world| world.serves(third))?;
     world.watch(Duration::from_secs(2), |world| {
-        let votes = |(_, status): (MachineId, Status)| status.voters.iter().any(|voter| address_of(&voter.member) == 2);
+        let votes =
+            |(_, status): (MachineId, QuorumStatus)| status.voters.iter().any(|voter| address_of(&voter.member) == 2);
         if world.quorum().is_some_and(votes) { Err("the dead node 2 has got a vote".to_owned()) } else { Ok(()) }
     })?;
     world.resume(2);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use broker::simulated::PartitionKey;
 use host::Disk;
-use host::sim::Subset;
+use host::sim::SurvivingChanges;
 use record::{BrokerId, Uuid};
 
 use super::operation::Operation;
@@ -166,7 +166,8 @@ fn all_die(world: &mut World) -> bool {
     for node in world.nodes() {
         world.machine(node).is_off = true;
         match loses_power {
-            true => world.cut_power(node, if world.rng.below(3) == 0 { Subset::All } else { Subset::None }),
+            true => world
+                .cut_power(node, if world.rng.below(3) == 0 { SurvivingChanges::All } else { SurvivingChanges::None }),
             false => world.kill(node),
         }
     }

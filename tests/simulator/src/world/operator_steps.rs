@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use controller::Request as ControllerRequest;
 use host::SimDisk;
-use metadata::decide::{Reassign, Reassignment, UnregisterBroker};
+use metadata::decide::{ReassignReplicas, Reassignment, UnregisterBroker};
 use metadata::{Intent, Voter};
-use quorum::{Change, MemberId, Status};
+use quorum::{MemberId, MembershipChange, QuorumStatus};
 use record::BrokerId;
 
 use super::health_checks::partitions;
@@ -67,7 +67,7 @@ impl World {
     /// Sends the requests that `next` returns to the active controller, until it returns none.
     pub(crate) fn request_until_done(
         &mut self,
-        next: impl Fn(&World, &Status) -> Option<ControllerRequest>,
+        next: impl Fn(&World, &QuorumStatus) -> Option<ControllerRequest>,
     ) -> Result<(), Violation> {
         self.until(|world| {
             let (active, status) = world.quorum().ok_or("no controller is active")?;
@@ -79,7 +79,7 @@ impl World {
     }
 
     /// Returns the address of the active controller, and the quorum as that one knows it.
-    pub(crate) fn quorum(&self) -> Option<(MachineId, Status)> {
+    pub(crate) fn quorum(&self) -> Option<(MachineId, QuorumStatus)> {
         let of = |node| Some((node, self.machines[&node].process.as_ref()?.controller.as_ref()?.quorum().status()));
         self.active().filter_map(of).max_by_key(|(_, status)| status.epoch)
     }
@@ -209,8 +209,8 @@ impl World {
                 let replicas = partition.replicas.iter().map(|other| if *other == id { free } else { *other });
                 Some(Reassignment { topic: topic.name.clone(), index: key.1, replicas: Some(replicas.collect()) })
             });
-            let reassign = Reassign { partitions: moves.collect(), may_change_factor: false };
-            (!held.is_empty()).then_some(ControllerRequest::Change(Intent::Reassign(reassign)))
+            let reassign = ReassignReplicas { partitions: moves.collect(), may_change_factor: false };
+            (!held.is_empty()).then_some(ControllerRequest::Change(Intent::ReassignReplicas(reassign)))
         })
     }
 
@@ -288,5 +288,5 @@ impl World {
 }
 
 fn removal(member: &Voter) -> ControllerRequest {
-    ControllerRequest::Members(Change::Remove(member.into()))
+    ControllerRequest::Members(MembershipChange::Remove(member.into()))
 }

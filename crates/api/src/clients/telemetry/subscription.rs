@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::client_metrics::{Subject, patterns};
+use config::client_metrics::{ClientProperty, patterns};
 use metadata::{Configs, NamedConfigs};
 use record::Uuid;
 use regex::Regex;
@@ -40,14 +40,14 @@ pub struct Client<'a> {
 }
 
 impl Client<'_> {
-    fn text(&self, subject: Subject) -> Cow<'_, str> {
+    fn text(&self, subject: ClientProperty) -> Cow<'_, str> {
         match subject {
-            Subject::InstanceId => self.instance.to_string().into(),
-            Subject::ClientId => self.id.into(),
-            Subject::SoftwareName => self.software_name.into(),
-            Subject::SoftwareVersion => self.software_version.into(),
-            Subject::SourceAddress => self.peer.ip().to_string().into(),
-            Subject::SourcePort => self.peer.port().to_string().into(),
+            ClientProperty::InstanceId => self.instance.to_string().into(),
+            ClientProperty::ClientId => self.id.into(),
+            ClientProperty::SoftwareName => self.software_name.into(),
+            ClientProperty::SoftwareVersion => self.software_version.into(),
+            ClientProperty::SourceAddress => self.peer.ip().to_string().into(),
+            ClientProperty::SourcePort => self.peer.port().to_string().into(),
         }
     }
 }
@@ -95,7 +95,7 @@ pub struct Subscriptions {
 
 #[derive(Debug)]
 struct ConfiguredSubscription {
-    patterns: Vec<(Subject, Regex)>,
+    patterns: Vec<(ClientProperty, Regex)>,
     metrics: Vec<String>,
     push_interval: Duration,
 }

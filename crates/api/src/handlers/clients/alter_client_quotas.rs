@@ -14,16 +14,16 @@ use wire::messages::alter_client_quotas::{
 };
 use wire::{Array, ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Changes quotas, and responds with one result for each owner of quotas when the changes are in force.
-pub fn handle(call: &Call<'_>, request: AlterClientQuotasRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterClientQuotasRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let checked = call.authorization().check(Operation::AlterConfigs, Resource::CLUSTER);
     let changes: Vec<QuotaChange> = request.entries.iter().map(|entry| change(&entry)).collect();
     let only_checks = request.validate_only;
     let intent = Intent::AlterClientQuotas(AlterClientQuotas { changes: changes.clone(), only_checks });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let altered = match checked {
             Ok(()) => {
                 node.cluster.control.ask(intent).await.map_err(|error| KafkaError::new(error.code(), error.to_string()))

@@ -13,13 +13,13 @@ use wire::messages::get_telemetry_subscriptions::GetTelemetrySubscriptionsReques
 use wire::messages::push_telemetry::PushTelemetryRequest;
 use wire::{Api as _, ApiKey, ErrorCode, RequestHeader};
 
-use crate::call::{Api, Call, Handled, Responder};
+use crate::call::{Api, Call, HandlerResult, Responder};
 use crate::clients::software::ClientSoftware;
 use crate::login::refuse;
 
 /// Responds with the features of the broker and the APIs that it serves on this listener, without Ottla's own APIs. Before version 4,
 /// clients fail on a feature whose lowest version is 0, so the response leaves such features out.
-pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if matches!(*call.connection.login.borrow(), LoginState::Exchanging(_)) {
         let (responder, reason) = (call.responder(), "the client sent ApiVersions while it logged in".to_owned());
         return refuse(call.node, call.connection, reason, move |outbox| {
@@ -51,7 +51,7 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
         }
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Responds to an ApiVersions request in a version that the broker doesn't serve. The response has version 0, which every

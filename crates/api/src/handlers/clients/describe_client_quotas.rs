@@ -11,7 +11,7 @@ use wire::messages::describe_client_quotas::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The match type for every name of an entity, as long as it has one of this type.
 const SPECIFIED: i8 = 2;
@@ -20,7 +20,7 @@ const MIXED: &str = "Invalid entity filter component combination. IP filter comp
                      clientId filter component.";
 
 /// Responds with the quotas that match the filter of the request.
-pub fn handle(call: &Call<'_>, request: DescribeClientQuotasRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeClientQuotasRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let checked = check(&request);
     let quotas = call.view.image().quotas();
     let matching = quotas.iter().filter(|(owner, _)| matches(&request, owner));
@@ -39,7 +39,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClientQuotasRequest<'_>, outbox:
         },
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns whether the owner of quotas has all properties that the filter names. With `strict`, it must not have others.

@@ -6,12 +6,12 @@ use wire::messages::get_telemetry_subscriptions::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::clients::telemetry::{COMPRESSION_TYPES, Client, MAX_BYTES, Subscription};
 use crate::node::random_id;
 
 /// Responds with the metrics that the client should push, and how often. A client without an instance id gets a new one.
-pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox: &mut Outbox) -> HandlerResult {
     let client_instance_id = match request.client_instance_id {
         Uuid::ZERO => random_id(&call.node.rng),
         id => id,
@@ -32,7 +32,7 @@ pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox
             Err(error_code) => GetTelemetrySubscriptionsResponse { error_code, ..Default::default() },
         };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the metrics that the client with this instance id should push, and the interval. They depend on its id, address and

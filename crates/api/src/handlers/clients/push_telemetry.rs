@@ -6,11 +6,11 @@ use wire::ErrorCode;
 use wire::messages::push_telemetry::{PushTelemetryRequest, PushTelemetryResponse};
 
 use super::get_telemetry_subscriptions::subscription;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::clients::telemetry::PushedMetrics;
 
 /// Checks the size, the compression and the interval of pushed metrics, without decompressing them.
-pub fn handle(call: &Call<'_>, request: PushTelemetryRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: PushTelemetryRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let push = PushedMetrics {
         subscription_id: request.subscription_id,
         terminating: request.terminating,
@@ -24,5 +24,5 @@ pub fn handle(call: &Call<'_>, request: PushTelemetryRequest<'_>, outbox: &mut O
     };
     let error_code = pushed.err().unwrap_or(ErrorCode::NONE);
     call.respond(outbox, &PushTelemetryResponse { error_code, ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }

@@ -11,15 +11,15 @@ use record::{BrokerId, Offset};
 use wire::ErrorCode;
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the state of the broker, when the change that the heartbeat asks for is committed.
-pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if BrokerId(request.broker_id) == call.node.config.node_id {
         // This node's own broker sends no requests to its own controller.
         let error_code = ErrorCode::STALE_BROKER_EPOCH;
         call.respond(outbox, &BrokerHeartbeatResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let heartbeat = Heartbeat {
         broker: BrokerId(request.broker_id),
@@ -35,7 +35,7 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
         cordoned: request.cordoned_log_dirs.as_ref().map(|dirs| dirs.iter().collect()),
     };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         if !report.offline.is_empty() || report.cordoned.is_some() {
             // A refusal is that of the heartbeat, too.
             let _ = node.cluster.control.ask(Intent::ReportLogDirs(report)).await;

@@ -12,29 +12,29 @@ use record::{BrokerId, Uuid};
 use wire::ErrorCode;
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse, Listener};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Registers the broker, and responds with the epoch of the registration when it is committed.
-pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let Some(registration) = registration(&request) else {
         let error_code = ErrorCode::INVALID_REGISTRATION;
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     };
     // Ottla has no migration from ZooKeeper (KIP-866).
     if request.is_migrating_zk_broker {
         let error_code = ErrorCode::BROKER_ID_NOT_REGISTERED;
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     // This node's own broker registers without a request.
     if registration.id == call.node.config.node_id || is_displaced(call.view.image(), &registration) {
         let error_code = ErrorCode::DUPLICATE_BROKER_REGISTRATION;
         call.respond(outbox, &BrokerRegistrationResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let id = registration.id;
         let response = match node.cluster.control.ask(Intent::RegisterBroker(registration)).await {
             Ok(Reply::RegisterBroker(BrokerEpoch(broker_epoch))) => {

@@ -8,13 +8,13 @@ use net::Outbox;
 use record::BrokerId;
 use wire::messages::controller_registration::{ControllerRegistrationRequest, ControllerRegistrationResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds when the registration is committed.
-pub fn handle(call: &Call<'_>, request: ControllerRegistrationRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ControllerRegistrationRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let intent = Intent::RegisterController(registration(&request));
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let refused = node.cluster.control.ask(intent).await.err().map(|error| (error.code(), error.to_string()));
         move |outbox: &mut Outbox| {
             let response = match &refused {

@@ -5,13 +5,13 @@ use std::borrow::Cow;
 
 use access::{Operation, Resource};
 use net::Outbox;
-use quorum::Status;
+use quorum::QuorumStatus;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse};
 use wire::{Array, ErrorCode};
 
 use super::node_status;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::listener_view::ListenerView;
 
 /// The `endpoint_type` in DescribeCluster requests and responses that stands for brokers.
@@ -21,7 +21,7 @@ const CONTROLLERS: i8 = 2;
 
 /// Responds with the id of the cluster and its brokers, or on a listener for controllers with its controllers. Leaves out fenced
 /// brokers unless the client requests them.
-pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Outbox) -> HandlerResult {
     let listener = call.connection.listener;
     let served = match call.node.cluster.peer_admission.audience(listener) {
         ListenerAudience::Controllers => CONTROLLERS,
@@ -32,12 +32,12 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         && let Err(error_code) = call.authorization().check(Operation::Alter, Resource::CLUSTER)
     {
         call.respond(outbox, &DescribeClusterResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     if let Some((error_code, message)) = endpoint_type_error(served, request.endpoint_type, call.version()) {
         let error_message = Some(&*message);
         call.respond(outbox, &DescribeClusterResponse { error_code, error_message, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let cluster_id = call.node.cluster.id.to_string();
     let response = DescribeClusterResponse {
@@ -54,7 +54,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         let is_known = |id: &i32| brokers.iter().any(|node| node.broker_id == *id);
         let controller_id = status.leader.map(|leader| leader.0).filter(is_known).unwrap_or(-1);
         call.respond(outbox, &DescribeClusterResponse { controller_id, brokers, ..response });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let cluster = ListenerView::new(call.view, call.node, listener);
     let included = cluster.brokers().filter(|(broker, _)| !broker.fenced || request.include_fenced_brokers);
@@ -67,7 +67,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
     });
     let (controller_id, brokers) = (cluster.controller().0, brokers.collect());
     respond_with_status(call, &request, DescribeClusterResponse { controller_id, brokers, ..response }, outbox);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Sends `response`, with the status of this node if the client has requested it and may describe the quorum.
@@ -92,8 +92,8 @@ fn respond_with_status(
 }
 
 /// Returns the voters of the quorum, each with its address at the listener with this name, or with its first address.
-fn controllers<'s>(status: &'s Status, listener: &str) -> Array<'s, DescribeClusterBroker<'s>> {
-    let address = |voter: &'s quorum::Replica| {
+fn controllers<'s>(status: &'s QuorumStatus, listener: &str) -> Array<'s, DescribeClusterBroker<'s>> {
+    let address = |voter: &'s quorum::QuorumReplica| {
         let endpoints = &voter.member.endpoints;
         let endpoint = endpoints.iter().find(|endpoint| &*endpoint.listener == listener).or(endpoints.first())?;
         Some(DescribeClusterBroker {

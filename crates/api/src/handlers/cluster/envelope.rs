@@ -9,12 +9,12 @@ use security::authentication::LoginState;
 use wire::ErrorCode;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
 
-use crate::call::{Api, Call, CallAuthorization, Connection, Handled, Handler, Responder};
+use crate::call::{Api, Call, CallAuthorization, Connection, Handler, HandlerResult, Responder};
 use crate::cluster_authorization;
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an envelope. If the client
 /// must pause, the response says so, and the other node sees to it. The connection between the nodes never pauses.
-pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // An envelope is never forwarded again: its sender looks for the active controller.
     if !call.node.cluster.quorum.borrow().is_active {
@@ -58,14 +58,14 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
     // The request doesn't pass through `turn`, which makes this check for others.
     if cluster_authorization::refuses(&forwarded, &mut inner) {
         respond(responder, inner, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     match handle(&forwarded, body, &mut inner) {
-        Ok(Handled::Done) => {
+        Ok(HandlerResult::Done) => {
             respond(responder, inner, outbox);
-            Handled::Done
+            HandlerResult::Done
         }
-        Ok(Handled::Later(response)) => Handled::Later(Box::pin(async move {
+        Ok(HandlerResult::Later(response)) => HandlerResult::Later(Box::pin(async move {
             match response.await {
                 LateResponse::Write(write) => LateResponse::write(move |outbox| {
                     let mut inner = Outbox::default();
@@ -99,7 +99,7 @@ fn respond(responder: Responder, inner: Outbox, outbox: &mut Outbox) {
     responder.respond(outbox, &EnvelopeResponse { response_data, error_code: ErrorCode::NONE });
 }
 
-fn refuse(responder: Responder, error_code: ErrorCode, outbox: &mut Outbox) -> Handled {
+fn refuse(responder: Responder, error_code: ErrorCode, outbox: &mut Outbox) -> HandlerResult {
     responder.respond(outbox, &EnvelopeResponse { response_data: None, error_code });
-    Handled::Done
+    HandlerResult::Done
 }

@@ -9,7 +9,7 @@ use cluster::membership::join_decision::{Address, JoinError, JoiningNode};
 use metadata::records::SecurityProtocol;
 use metadata::{Voter, VoterEndpoint};
 use net::Outbox;
-use quorum::Change;
+use quorum::MembershipChange;
 use record::{BrokerId, Uuid};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -18,7 +18,7 @@ use wire::messages::join_cluster::{JoinClusterRequest, JoinClusterResponse};
 use wire::messages::node_state::Controller;
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::handlers::quorum::voter_changes;
 use crate::node::Node;
 
@@ -29,7 +29,7 @@ const CONTROLLER: i8 = 2;
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Takes the node and responds with its id, once the quorum has added the node. The new member gets the metadata, but no vote yet.
-pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let refuse = |outbox: &mut Outbox, error_code, text: &str, is_retriable| {
         let error_message = Some(text);
@@ -38,12 +38,12 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
     };
     if call.view.image().cluster_id() != node.cluster.id {
         refuse(outbox, ErrorCode::NOT_CONTROLLER, "the active controller has just started", true);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let directories = request.directory_ids.to_vec();
     let Some((listener, directory)) = request.listeners.iter().next().zip(directories.first().copied()) else {
         refuse(outbox, ErrorCode::INVALID_REQUEST, "the new node has no listener or no directory", false);
-        return Handled::Done;
+        return HandlerResult::Done;
     };
     if !is_host(listener.host) || listener.port == 0 {
         refuse(
@@ -52,7 +52,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
             "the new node tells others no valid address: check advertised.listeners",
             false,
         );
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let joining = JoiningNode {
         cluster: Some(request.cluster_id).filter(|id| *id != Uuid::ZERO),
@@ -73,12 +73,12 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
         Err(error) => {
             log_refusal(&error, call.connection.peer);
             refuse(outbox, ErrorCode::INVALID_REGISTRATION, &error.to_string(), error.is_retriable());
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
     tracing::info!(node = id.0, host = listener.host, port = listener.port, "a node joins the cluster");
     let (member, address) = (member(id, directory, &request), (listener.host.to_owned(), listener.port));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let added = add(&node, member, address).await;
         move |outbox: &mut Outbox| {
             if let Err((error_code, text)) = added {
@@ -120,7 +120,7 @@ async fn add(node: &Node, member: Voter, (host, port): (String, u16)) -> Result<
     }
     node.cluster
         .control
-        .change_members(Change::AddLearner(member))
+        .change_members(MembershipChange::AddLearner(member))
         .await
         .map_err(|error| (error.code(), error.to_string()))
 }

@@ -13,14 +13,14 @@ use wire::ErrorCode;
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 
 use super::join_cluster::controllers;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The answer of a node that only fetches the metadata from its controllers.
 const ONLY_A_BROKER: &str =
     "it is only a broker, which takes no other nodes: name its controllers in controller.quorum.bootstrap.servers";
 
 /// Responds with the cluster and its controllers, or with the reason why this node takes no others.
-pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let node = call.node;
     let (listener, peer) = (call.connection.listener, call.connection.peer.ip());
     let theirs = Roster::decode(request.roster).ok();
@@ -29,22 +29,25 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
         note_foreign_call(call, request.cluster_id, theirs.as_ref());
     }
     let checked = node.cluster.peer_admission.check(listener, peer, call.view.image());
-    if let Err(text) = checked.and_then(|()| node.cluster.peer_admission.check_audience(listener)) {
+    if let Err(refusal) = checked.and_then(|()| node.cluster.peer_admission.check_audience(listener)) {
+        let text = refusal.to_string();
         let (error_code, error_message) = (ErrorCode::CLUSTER_AUTHORIZATION_FAILED, Some(&*text));
         call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     if !node.cluster.control.has_controller() {
         let (error_code, error_message) = (ErrorCode::NOT_CONTROLLER, Some(ONLY_A_BROKER));
         call.respond(outbox, &NodeStateResponse { error_code, error_message, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let mut roster = Vec::new();
-    if let Some(introducer) = node.cluster.peers.introducer().filter(|_| request.cluster_id == node.cluster.id) {
-        if theirs.is_none_or(|theirs| introducer.meet(&theirs)) {
+    if let Some(roster_exchange) =
+        node.cluster.peers.roster_exchange().filter(|_| request.cluster_id == node.cluster.id)
+    {
+        if theirs.is_none_or(|theirs| roster_exchange.meet(&theirs)) {
             node.cluster.peers.greeted_by(BrokerId(request.node_id));
         }
-        roster = introducer.roster().encode();
+        roster = roster_exchange.roster().encode();
     }
     let quorum = node.cluster.quorum.borrow().clone();
     let response = NodeStateResponse {
@@ -59,12 +62,15 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
         ..Default::default()
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Notes that a running node of `cluster`, which has the roster `theirs`, has called this one.
 fn note_foreign_call(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
-    let Some(own) = call.node.cluster.peers.introducer().map(|introducer| introducer.roster().own) else { return };
+    let Some(own) = call.node.cluster.peers.roster_exchange().map(|roster_exchange| roster_exchange.roster().own)
+    else {
+        return;
+    };
     let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
     let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
     let is_here = |member: &&Voter| is_same_place(member, &own);

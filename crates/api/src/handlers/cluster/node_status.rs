@@ -2,7 +2,7 @@
 //! and its settings that are not in force.
 
 use cluster::peers::QuorumHealth;
-use config::Overridden;
+use config::OverriddenValue;
 use partitions::view::View;
 use wire::messages::describe_cluster::{NodeStatus, OverriddenSetting, StatusVoter};
 
@@ -10,7 +10,7 @@ use crate::node::Node;
 
 /// Logs a warning for each setting of the node that is not in force.
 pub fn warn_of_overridden(node: &Node) {
-    for Overridden { key, value, in_force, command } in config::overridden(&node.config, node.view().image()) {
+    for OverriddenValue { key, value, in_force, command } in config::overridden(&node.config, node.view().image()) {
         tracing::warn!(
             "{key}={value} is not in force, because the cluster has stored {in_force}: run `{command}`, or remove the \
              setting"
@@ -19,8 +19,13 @@ pub fn warn_of_overridden(node: &Node) {
 }
 
 /// Returns the status of the node for a DescribeCluster response.
-pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden: &'s [Overridden]) -> NodeStatus<'s> {
-    let voter = |voter: &'s quorum::Replica| {
+pub fn status<'s>(
+    node: &Node,
+    view: &View,
+    health: &'s QuorumHealth,
+    overridden: &'s [OverriddenValue],
+) -> NodeStatus<'s> {
+    let voter = |voter: &'s quorum::QuorumReplica| {
         let endpoint = voter.member.endpoints.first();
         StatusVoter {
             node_id: voter.member.node.0,
@@ -29,7 +34,7 @@ pub fn status<'s>(node: &Node, view: &View, health: &'s QuorumHealth, overridden
             is_silent: health.silent_voters.contains(&voter.member.node),
         }
     };
-    let setting = |setting: &'s Overridden| OverriddenSetting {
+    let setting = |setting: &'s OverriddenValue| OverriddenSetting {
         key: &setting.key,
         value: &setting.value,
         in_force: &setting.in_force,

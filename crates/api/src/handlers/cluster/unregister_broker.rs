@@ -5,25 +5,25 @@ use std::sync::Arc;
 use metadata::Intent;
 use metadata::decide::UnregisterBroker;
 use net::Outbox;
-use quorum::{Change, MemberId};
+use quorum::{MemberId, MembershipChange};
 use record::BrokerId;
 use wire::ErrorCode;
 use wire::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// Removes the broker, unless it is running or has partitions.
-pub fn handle(call: &Call<'_>, request: UnregisterBrokerRequest, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: UnregisterBrokerRequest, outbox: &mut Outbox) -> HandlerResult {
     let id = BrokerId(request.broker_id);
     if call.view.image().broker(id).is_some_and(|broker| !broker.fenced) {
         let text = format!("Broker ID {id} is running and cannot be unregistered");
         let (error_code, error_message) = (ErrorCode::INVALID_REQUEST, Some(&*text));
         call.respond(outbox, &UnregisterBrokerResponse { error_code, error_message, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let unregistered = node.cluster.control.ask(Intent::UnregisterBroker(UnregisterBroker { id })).await;
         if unregistered.is_ok() {
             stop_replicating_to(&node, id).await;
@@ -43,7 +43,9 @@ pub fn handle(call: &Call<'_>, request: UnregisterBrokerRequest, outbox: &mut Ou
 async fn stop_replicating_to(node: &Node, id: BrokerId) {
     let quorum = node.cluster.quorum.borrow().clone();
     for learner in quorum.status.learners.iter().filter(|learner| learner.member.node == id) {
-        if let Err(error) = node.cluster.control.change_members(Change::Remove(MemberId::from(&learner.member))).await {
+        if let Err(error) =
+            node.cluster.control.change_members(MembershipChange::Remove(MemberId::from(&learner.member))).await
+        {
             tracing::warn!(node = id.0, %error, "a removed node still belongs to the metadata quorum");
         }
     }

@@ -11,11 +11,11 @@ use wire::messages::update_features::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Changes the levels of cluster features, and responds when they are in force. If one feature cannot have its new level, none
 /// changes.
-pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let version = call.version();
     let updates = request.feature_updates.iter().map(|update| FeatureUpdate {
         name: update.feature.to_owned(),
@@ -29,7 +29,7 @@ pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut
         node: call.node.config.node_id,
     };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let names: Vec<String> = update.updates.iter().map(|update| update.name.clone()).collect();
         let result = node.cluster.control.update_features(update).await;
         move |outbox: &mut Outbox| {

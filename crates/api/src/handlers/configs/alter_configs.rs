@@ -23,7 +23,7 @@ use wire::messages::alter_configs::{
 use wire::{ErrorCode, KafkaError};
 
 use super::broker_loggers::BROKER_LOGGER;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 const TOPIC: i8 = 2;
@@ -32,12 +32,12 @@ const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 
 /// Changes the configs of the requested resources, and responds when the changes are in force.
-pub fn handle(call: &Call<'_>, request: AlterConfigsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterConfigsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
     let options = AlterationOptions { replaces_all: true, validate_only: request.validate_only };
     let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let results = alteration.apply().await;
         move |outbox: &mut Outbox| {
             let responses = results.iter().map(AlterationResult::response).collect();
@@ -142,7 +142,7 @@ impl ConfigAlteration {
             results.push(AlterationResult { resource_type, resource_name, error: checked.err() });
         }
         let (bounds, log_dirs) = (call.node.config.groups.consumer_bounds, call.node.config.log_dirs.clone());
-        let rules = Arc::new(dynamic::Rules { bounds, log_dirs });
+        let rules = Arc::new(dynamic::DynamicConfigValidator { bounds, log_dirs });
         let for_controller = AlterConfigs { resources, replace, validate_only, rules };
         let client = call.connection.forwarded();
         ConfigAlteration {

@@ -3,8 +3,8 @@
 
 use std::collections::HashSet;
 
-use config::describe::{Described, Source};
-use config::valid::Kind;
+use config::describe::{ConfigSource, DescribedConfig};
+use config::valid::ConfigType;
 use metadata::decide::{ConfigChange, ConfigOperation};
 use wire::{ErrorCode, KafkaError};
 
@@ -16,7 +16,7 @@ pub const BROKER_LOGGER: i8 = 8;
 
 /// Returns the loggers of this node and their levels as configs. `name` is the broker id in the request, which must be that of
 /// this node.
-pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<Described<'a>>, KafkaError> {
+pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<DescribedConfig<'a>>, KafkaError> {
     let this = node.config.node_id.0;
     match name.parse::<i32>() {
         Ok(id) if id == this => {}
@@ -24,12 +24,12 @@ pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<Described<'a>>, Ka
         Err(_) if name.is_empty() => return Err(invalid("Broker id must not be empty".to_owned())),
         Err(_) => return Err(invalid(format!("Broker id must be an integer, but it is: {name}"))),
     }
-    let described = |(name, level): (&'a str, Level)| Described {
+    let described = |(name, level): (&'a str, Level)| DescribedConfig {
         name,
         value: Some(level.name().into()),
-        source: Source::DynamicBrokerLogger,
+        source: ConfigSource::DynamicBrokerLogger,
         read_only: false,
-        kind: Some(Kind::Unknown),
+        kind: Some(ConfigType::Unknown),
         synonyms: Vec::new(),
         doc: "".into(),
     };

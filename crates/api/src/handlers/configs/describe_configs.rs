@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use access::Operation;
-use config::describe::{Described, Layers};
+use config::describe::{ConfigLayers, DescribedConfig};
 use metadata::check_topic_name;
 use net::Outbox;
 use wire::messages::describe_configs::{
@@ -14,7 +14,7 @@ use wire::messages::describe_configs::{
 use wire::{Array, ErrorCode, KafkaError};
 
 use super::broker_loggers::BROKER_LOGGER;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -32,14 +32,14 @@ const RESOURCE_TYPES: [i8; 5] = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, G
 const TOO_MANY: &str = "a response has at most 10000 configs: request fewer resources at once";
 
 /// The configs of a resource, or the error for the client if they cannot be described.
-type ResourceConfigs<'a> = Result<Vec<Described<'a>>, KafkaError>;
+type ResourceConfigs<'a> = Result<Vec<DescribedConfig<'a>>, KafkaError>;
 
 /// Responds with the configs of the requested resources, and with their sources.
-pub fn handle(call: &Call<'_>, request: DescribeConfigsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeConfigsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if request.resources.iter().any(|resource| !RESOURCE_TYPES.contains(&resource.resource_type)) {
         return reject(call, &request, outbox);
     }
-    let layers = Layers::new(&call.node.config, call.view.image());
+    let layers = ConfigLayers::new(&call.node.config, call.view.image());
     let mut seen = HashSet::new();
     let mut configs_left = CONFIGS_MAX;
     let described: Vec<(DescribeConfigsResource<'_>, ResourceConfigs<'_>)> = request
@@ -59,12 +59,12 @@ pub fn handle(call: &Call<'_>, request: DescribeConfigsRequest<'_>, outbox: &mut
         IncludedConfigFields { synonyms: request.include_synonyms, documentation: request.include_documentation };
     let results = described.iter().map(|(resource, configs)| result(resource, configs, details));
     call.respond(outbox, &DescribeConfigsResponse { results: results.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Rejects all resources of a DescribeConfigs request, because one has an unknown type. Only the first [`CONFIGS_MAX`] results
 /// have the message, which is longer than a resource in the request.
-fn reject(call: &Call<'_>, request: &DescribeConfigsRequest<'_>, outbox: &mut Outbox) -> Handled {
+fn reject(call: &Call<'_>, request: &DescribeConfigsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let error_code = ErrorCode::INVALID_REQUEST;
     let results = request.resources.iter().enumerate().map(|(index, resource)| DescribeConfigsResult {
         error_code,
@@ -74,7 +74,7 @@ fn reject(call: &Call<'_>, request: &DescribeConfigsRequest<'_>, outbox: &mut Ou
         ..Default::default()
     });
     call.respond(outbox, &DescribeConfigsResponse { results: results.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the configs of a resource, or an error if the response has no room for any. Subtracts their number from
@@ -82,7 +82,7 @@ fn reject(call: &Call<'_>, request: &DescribeConfigsRequest<'_>, outbox: &mut Ou
 fn find_limited<'a>(
     configs_left: &mut usize,
     call: &'a Call<'_>,
-    layers: &Layers<'a>,
+    layers: &ConfigLayers<'a>,
     resource: &DescribeConfigsResource<'_>,
 ) -> ResourceConfigs<'a> {
     if *configs_left == 0 {
@@ -94,7 +94,11 @@ fn find_limited<'a>(
     configs
 }
 
-fn find<'a>(call: &'a Call<'_>, layers: &Layers<'a>, resource: &DescribeConfigsResource<'_>) -> ResourceConfigs<'a> {
+fn find<'a>(
+    call: &'a Call<'_>,
+    layers: &ConfigLayers<'a>,
+    resource: &DescribeConfigsResource<'_>,
+) -> ResourceConfigs<'a> {
     let (this, name) = (call.node.config.node_id.0, resource.resource_name);
     call.authorization().check_configs(Operation::DescribeConfigs, resource.resource_type, name)?;
     let mut all = match (resource.resource_type, name) {
@@ -158,7 +162,7 @@ fn result<'r>(
     }
 }
 
-fn config<'r>(described: &'r Described<'_>, details: IncludedConfigFields) -> DescribeConfigsResourceResult<'r> {
+fn config<'r>(described: &'r DescribedConfig<'_>, details: IncludedConfigFields) -> DescribeConfigsResourceResult<'r> {
     let synonyms = described.synonyms.iter().map(|synonym| DescribeConfigsSynonym {
         name: synonym.name,
         value: synonym.value.as_deref(),

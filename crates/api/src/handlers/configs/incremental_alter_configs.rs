@@ -7,15 +7,15 @@ use wire::messages::incremental_alter_configs::{
 };
 
 use super::alter_configs::{AlterationOptions, AlterationResult, ConfigAlteration, RequestedChanges};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Changes single configs of the requested resources, and responds when the changes are in force.
-pub fn handle(call: &Call<'_>, request: IncrementalAlterConfigsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: IncrementalAlterConfigsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
     let options = AlterationOptions { replaces_all: false, validate_only: request.validate_only };
     let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let results = alteration.apply().await;
         move |outbox: &mut Outbox| {
             let responses = results.iter().map(AlterationResult::response).collect();

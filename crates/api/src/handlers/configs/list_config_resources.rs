@@ -5,7 +5,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::list_config_resources::{ConfigResource, ListConfigResourcesRequest, ListConfigResourcesResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -16,7 +16,7 @@ const GROUP: i8 = 32;
 const TYPES: [i8; 5] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
 
 /// Responds with the names of all resources of the requested types.
-pub fn handle(call: &Call<'_>, request: ListConfigResourcesRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ListConfigResourcesRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let requested = match (call.version(), request.resource_types.to_vec()) {
         (0, _) => vec![CLIENT_METRICS],
         (_, none) if none.is_empty() => TYPES.to_vec(),
@@ -25,7 +25,7 @@ pub fn handle(call: &Call<'_>, request: ListConfigResourcesRequest<'_>, outbox: 
     if requested.iter().any(|requested| !TYPES.contains(requested)) {
         let error_code = ErrorCode::UNSUPPORTED_VERSION;
         call.respond(outbox, &ListConfigResourcesResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let types = TYPES.into_iter().filter(|resource_type| requested.contains(resource_type));
     let names: Vec<(i8, Vec<String>)> =
@@ -34,7 +34,7 @@ pub fn handle(call: &Call<'_>, request: ListConfigResourcesRequest<'_>, outbox: 
         names.iter().map(|resource_name| ConfigResource { resource_name, resource_type: *resource_type })
     });
     call.respond(outbox, &ListConfigResourcesResponse { config_resources: resources.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the names of all resources of one type. Client metrics subscriptions and groups are listed only if they have configs.

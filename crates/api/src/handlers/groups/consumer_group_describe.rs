@@ -16,13 +16,13 @@ use wire::{Array, ErrorCode};
 
 use super::GroupResults;
 use super::consumer_group_heartbeat::check_served;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Apache Kafka's message for the description of a group that would show topics which the client may not know.
 const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is not authorized to describe.";
 
 /// Describes consumer groups and their members. Responds with one result for each group, however often the request names it.
-pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (image, authorization) = (Arc::clone(call.view.image()), call.authorization());
     let describe = |group: &str| {
         check_served(call)?;

@@ -13,7 +13,7 @@ use wire::messages::consumer_group_heartbeat::{
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The delay of a ConsumerGroupHeartbeat response that changes the member's assignment or removes the member.
 ///
@@ -24,7 +24,7 @@ const ASSIGNMENT_DELAY: Duration = Duration::from_millis(4);
 
 /// Records that the member is alive. The response contains the member's assignment if it changed, and is then sent after
 /// [`ASSIGNMENT_DELAY`].
-pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (authorization, version) = (call.authorization(), call.version());
     let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);

@@ -6,10 +6,10 @@ use record::Uuid;
 use wire::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
 
 use super::GroupResults;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Deletes consumer groups without members. Responds with one result for each group, however often the request names it.
-pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let delete = |group: &str| {
         authorization.check(Operation::Delete, Resource::group(group))?;

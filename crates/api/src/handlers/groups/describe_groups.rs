@@ -8,11 +8,11 @@ use wire::messages::describe_groups as messages;
 use wire::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroupMember};
 
 use super::GroupResults;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Describes classic consumer groups and their members. Responds with one result for each group, however often the request names
 /// it.
-pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (version, authorization) = (call.version(), call.authorization());
     let describe = |group: &str| {
         authorization.check(Operation::Describe, Resource::group(group))?;

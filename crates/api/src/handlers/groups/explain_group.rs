@@ -5,11 +5,11 @@ use net::Outbox;
 use wire::messages::explain_group::{ExplainGroupEntry, ExplainGroupRequest, ExplainGroupResponse};
 use wire::{ErrorCode, MESSAGE_BYTES_MAX};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the recent events of the consumer group, or with GROUP_ID_NOT_FOUND if it has neither members nor offsets nor
 /// events.
-pub fn handle(call: &Call<'_>, request: ExplainGroupRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ExplainGroupRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let name = request.group_id;
     let checked = call.authorization().check(Operation::Describe, Resource::group(name));
     let ran = checked.and_then(|()| call.node.coordinators.groups.shard_of_group(name)).and_then(|coordinator| {
@@ -34,7 +34,7 @@ pub fn handle(call: &Call<'_>, request: ExplainGroupRequest<'_>, outbox: &mut Ou
 
 /// Returns the text of a consumer group's event. Cuts it to a length that a response has room for, because it may contain ids and
 /// reasons from clients.
-fn sentence(event: &coordinator::Event) -> String {
+fn sentence(event: &coordinator::GroupEvent) -> String {
     let mut text = event.to_string();
     text.truncate(text.floor_char_boundary(MESSAGE_BYTES_MAX));
     text

@@ -17,7 +17,7 @@ use security::authorization::ClientAuthorization;
 use wire::ErrorCode;
 use wire::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 use crate::listener_view::ListenerView;
 use crate::node::Node;
 use crate::topic_creation::create_internal_topic;
@@ -30,20 +30,20 @@ const MANY_KEYS_FROM: i16 = 4;
 
 /// Responds with the broker that coordinates each requested group or transactional id. Creates the internal topic that stores them first,
 /// if it is missing.
-pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let query = CoordinatorQuery::new(call, &request);
     if let Some((error_code, message)) = key_type_error(call.version(), request.key_type) {
         query.respond(outbox, |_| Err((error_code, message)));
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let is_allowed = |key: &(Box<str>, Result<(), ErrorCode>)| key.1.is_ok();
     // A client that is denied all its keys must not cause the creation of the topic.
     if call.view.topic(query.topic()).is_some() || !query.keys.iter().any(is_allowed) {
         query.find(call.node, call.view, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let node = Arc::clone(call.node);
-    Handled::later(async move {
+    HandlerResult::later(async move {
         create_internal_topic(&node, query.topic()).await;
         // The latest view, because that of the request lacks the new topic.
         move |outbox: &mut Outbox| query.find(&node, &node.view(), outbox)

@@ -7,11 +7,11 @@ use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Records that the member is alive, so that its session begins anew. While the coordinator loads the group, the response has no
 /// error, as in Apache Kafka: the sessions begin when the group is loaded.
-pub fn handle(call: &Call<'_>, request: HeartbeatRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: HeartbeatRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let checked = call.authorization().check(Operation::Read, Resource::group(request.group_id));
     let coordinator = checked.and_then(|()| super::coordinator(call, request.group_id));
     let ran =

@@ -8,13 +8,13 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::join_group::{JoinGroupRequest, JoinGroupResponse, JoinGroupResponseMember};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The first version of JoinGroup whose response may have a null protocol.
 const NULL_PROTOCOL_FROM: i16 = 7;
 
 /// Adds the member to the classic group, and responds when all members have joined and the group has a new generation.
-pub fn handle(call: &Call<'_>, request: JoinGroupRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: JoinGroupRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (authorization, version) = (call.authorization(), call.version());
     let may_describe = super::may_describe(&authorization);
     let client = super::client(call, &may_describe);

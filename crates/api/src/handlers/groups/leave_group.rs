@@ -7,13 +7,13 @@ use net::Outbox;
 use record::Uuid;
 use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The first version of LeaveGroup whose response has an error code for each member.
 const MEMBER_ERRORS_FROM: i16 = 3;
 
 /// Removes the members that the request names from their classic group.
-pub fn handle(call: &Call<'_>, request: LeaveGroupRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: LeaveGroupRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let version = call.version();
     let checked = call.authorization().check(Operation::Read, Resource::group(request.group_id));
     let coordinator = checked.and_then(|()| super::named_writable_coordinator(call, request.group_id));

@@ -6,7 +6,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The states that groups can have, of both types. A filter for another state matches no group.
 const STATES: [&str; 7] =
@@ -15,7 +15,7 @@ const STATES: [&str; 7] =
 const TYPES: [&str; 2] = ["classic", "consumer"];
 
 /// Responds with the consumer groups that this node coordinates, or with an error while some are being loaded.
-pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let states = known_names(request.states_filter.iter().map(str::trim), &STATES);
     let types = known_names(request.types_filter.iter(), &TYPES);
     let coordinators = call.node.coordinators.groups.shards();

@@ -12,14 +12,14 @@ use wire::messages::offset_commit::{
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The first version of OffsetCommit that names topics by id.
 const TOPIC_IDS_FROM: i16 = 10;
 
 /// Commits the offsets of a consumer group, and responds when they are durable. Partitions that don't exist get an error and no
 /// committed offset: tools would try for ever to find the end offset of such a partition.
-pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let refused = authorization.check(Operation::Read, Resource::group(request.group_id)).err();
     let check = |topic| CheckedTopic::new(call, &topic, &authorization, refused);

@@ -10,11 +10,11 @@ use wire::messages::offset_delete::{
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Deletes committed offsets of a consumer group, and responds when the deletion is durable. If the whole group has an error, the
 /// response has no topics.
-pub fn handle(call: &Call<'_>, request: OffsetDeleteRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: OffsetDeleteRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let checked = authorization.check(Operation::Delete, Resource::group(request.group_id));
     let topics: Vec<CheckedTopic> =

@@ -12,7 +12,7 @@ use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use response::{CommittedOffsets, MANY_GROUPS_FROM, RequestedGroup, RequestedTopic, SeenPartitions, TOPIC_IDS_FROM};
 
 /// The largest number of topics and partitions that a request may name. Each takes far more memory in the response than
@@ -22,7 +22,7 @@ const NAMED_MAX: usize = 100_000;
 /// Responds with the committed offsets of each requested group. The response waits until these offsets are durable. Groups and
 /// partitions that are named several times appear once, because the metadata of a partition can be much longer than its name in
 /// the request.
-pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let require_stable = request.require_stable;
     let mut items_left = NAMED_MAX;
     let (groups, results): (Vec<RequestedGroup>, Vec<_>) = match call.version() {

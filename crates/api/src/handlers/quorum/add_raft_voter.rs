@@ -5,25 +5,25 @@ use std::sync::Arc;
 
 use metadata::{Image, Voter};
 use net::Outbox;
-use quorum::{Change, Status};
+use quorum::{MembershipChange, QuorumStatus};
 use wire::ErrorCode;
 use wire::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 
 use super::voter_changes::{self, VoterChangeError};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Adds the voter, which must follow the metadata already: an empty voter could stop all decisions until it has caught up.
-pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.borrow().clone();
     let voter = voter_changes::check_cluster(&node, request.cluster_id)
         .and_then(|()| new_voter(&quorum.status, call.view.image(), &request));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let refused = match voter {
             Ok(voter) => node
                 .cluster
                 .control
-                .change_members(Change::AddVoter(voter))
+                .change_members(MembershipChange::AddVoter(voter))
                 .await
                 .err()
                 .map(|error| voter_changes::failed(&error)),
@@ -37,7 +37,11 @@ pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut O
     })
 }
 
-fn new_voter(status: &Status, image: &Image, request: &AddRaftVoterRequest<'_>) -> Result<Voter, VoterChangeError> {
+fn new_voter(
+    status: &QuorumStatus,
+    image: &Image,
+    request: &AddRaftVoterRequest<'_>,
+) -> Result<Voter, VoterChangeError> {
     let (id, directory) = (request.voter_id, request.voter_directory_id);
     if status.voters.iter().any(|voter| voter.member.node.0 == id) {
         return Err((ErrorCode::DUPLICATE_VOTER, format!("node {id} is a voter already")));

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use metadata::Voter;
 use net::Outbox;
-use quorum::{Replica, Status};
+use quorum::{QuorumReplica, QuorumStatus};
 use wire::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, Listener, Node, PartitionData, ReplicaState, TopicData, request,
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The name of the metadata log in DescribeQuorum requests, which treat it as a topic with one partition.
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -20,11 +20,11 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 const NO_ERROR: Option<&str> = Some("");
 
 /// Responds with the leader, the voters and the offsets of the metadata log.
-pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if !names_metadata_log(&request) {
         let topics = request.topics.iter().map(unknown).collect();
         call.respond(outbox, &DescribeQuorumResponse { topics, error_message: NO_ERROR, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let state = Arc::clone(&call.node.cluster.quorum.borrow());
     let (status, now) = (&state.status, call.node.clock.now_ms());
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut 
             .map(|ago| now - ago.as_millis() as i64),
     };
     let replicas =
-        |replicas: &[Replica]| replicas.iter().map(|one| replica(status, one, heard(one.member.node))).collect();
+        |replicas: &[QuorumReplica]| replicas.iter().map(|one| replica(status, one, heard(one.member.node))).collect();
     let partition = PartitionData {
         error_message: NO_ERROR,
         leader_id: status.leader.unwrap_or_default().0,
@@ -56,12 +56,12 @@ pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut 
         ..Default::default()
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the state of a replica. `heard` is the time of its latest message, in milliseconds since the Unix epoch: a
 /// dead node has all records for as long as nothing changes.
-fn replica(status: &Status, replica: &Replica, heard: Option<i64>) -> ReplicaState {
+fn replica(status: &QuorumStatus, replica: &QuorumReplica, heard: Option<i64>) -> ReplicaState {
     let is_current = status.leader == Some(replica.member.node)
         || replica.log_end.is_some_and(|log_end| log_end >= status.high_watermark);
     ReplicaState {

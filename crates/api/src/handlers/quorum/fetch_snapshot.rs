@@ -10,7 +10,7 @@ use wire::messages::fetch_snapshot::{
 };
 use wire::{Array, ErrorCode, Records};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The name of the metadata log, the only topic with checkpoints.
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -18,25 +18,25 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 const BYTES_MAX: u32 = 1 << 20;
 
 /// Responds with the requested part of the checkpoint, straight from its file.
-pub fn handle(call: &Call<'_>, request: FetchSnapshotRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: FetchSnapshotRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let cluster = call.node.cluster.id.to_string();
     if request.cluster_id.is_some_and(|id| id != cluster) {
         let error_code = ErrorCode::INCONSISTENT_CLUSTER_ID;
         call.respond(outbox, &FetchSnapshotResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let wanted = request.topics.iter().next().filter(|topic| topic.name == METADATA_TOPIC);
     let Some(wanted) = wanted.and_then(|topic| topic.partitions.iter().next()) else {
         let error_code = ErrorCode::INVALID_REQUEST;
         call.respond(outbox, &FetchSnapshotResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     };
     let max_bytes = u32::try_from(request.max_bytes).unwrap_or(0).min(BYTES_MAX);
     let (partition, part) = part(call, &wanted, max_bytes);
     let topic = TopicSnapshot { name: METADATA_TOPIC, partitions: Array::Vec(vec![partition]) };
     let response = FetchSnapshotResponse { topics: Array::Vec(vec![topic]), ..Default::default() };
     call.responder().respond_with_files(outbox, &response, part);
-    Handled::Done
+    HandlerResult::Done
 }
 
 fn part(

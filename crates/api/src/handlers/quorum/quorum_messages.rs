@@ -6,17 +6,17 @@ use record::{BrokerId, Uuid};
 use wire::ErrorCode;
 use wire::messages::quorum_messages::{QuorumMessagesRequest, QuorumMessagesResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Passes the messages to this node's controller. Its answers are messages of their own.
-pub fn handle(call: &Call<'_>, request: QuorumMessagesRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: QuorumMessagesRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let refused = refusal(call, &request).or_else(|| receive(call, &request));
     let (error_code, error_message) = match &refused {
         Some((code, text)) => (*code, Some(&**text)),
         None => (ErrorCode::NONE, None),
     };
     call.respond(outbox, &QuorumMessagesResponse { error_code, error_message });
-    Handled::Done
+    HandlerResult::Done
 }
 
 fn refusal(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(ErrorCode, String)> {
@@ -35,7 +35,7 @@ fn refusal(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(Erro
 
 fn receive(call: &Call<'_>, request: &QuorumMessagesRequest<'_>) -> Option<(ErrorCode, String)> {
     for message in request.messages.iter() {
-        match quorum::Message::decode(message) {
+        match quorum::RaftMessage::decode(message) {
             Ok(message) => {
                 call.node.cluster.peers.heard_from(message.from().node, call.node.clock.monotonic());
                 call.node.cluster.control.receive(message);

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use cluster::control::ControlError;
 use metadata::Voter;
 use net::Outbox;
-use quorum::{Change, MemberId};
+use quorum::{MemberId, MembershipChange};
 use wire::ErrorCode;
 use wire::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 
 use super::voter_changes;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller can't leave: it
 /// hands over to another voter, to which the client sends the request again.
-pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.borrow().clone();
     let voter = voter_changes::check_cluster(&node, request.cluster_id).and_then(|()| {
@@ -33,7 +33,7 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
         Ok(voter.member.clone())
     });
     let is_registered = call.view.image().broker(record::BrokerId(request.voter_id)).is_some();
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let refused = match voter {
             Ok(voter) => remove(&node, voter, is_registered).await.err().map(|error| voter_changes::failed(&error)),
             Err(refused) => Some(refused),
@@ -48,8 +48,8 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
 
 async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControlError> {
     let change = match is_registered {
-        true => Change::Demote(Voter { kraft_versions: voter_changes::FOLLOWS, ..voter }),
-        false => Change::Remove(MemberId::from(&voter)),
+        true => MembershipChange::Demote(Voter { kraft_versions: voter_changes::FOLLOWS, ..voter }),
+        false => MembershipChange::Remove(MemberId::from(&voter)),
     };
     node.cluster.control.change_members(change).await
 }

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use metadata::Voter;
 use metadata::records::KRaftVersionRange;
 use net::Outbox;
-use quorum::Change;
+use quorum::MembershipChange;
 use wire::ErrorCode;
 use wire::messages::update_raft_voter::{UpdateRaftVoterRequest, UpdateRaftVoterResponse};
 
 use super::voter_changes;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Replaces the addresses of the member, which has started with others.
-pub fn handle(call: &Call<'_>, request: UpdateRaftVoterRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: UpdateRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let status = node.cluster.quorum.borrow().status.clone();
     let (id, directory) = (request.voter_id, request.voter_directory_id);
@@ -31,10 +31,10 @@ pub fn handle(call: &Call<'_>, request: UpdateRaftVoterRequest<'_>, _outbox: &mu
     });
     let checked = voter_changes::check_cluster(&node, request.cluster_id).map_err(|(code, _)| code);
     let member = checked.and_then(|()| member.ok_or(ErrorCode::VOTER_NOT_FOUND));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let error_code = match member {
             Ok(member) => {
-                let changed = node.cluster.control.change_members(Change::Update(member)).await;
+                let changed = node.cluster.control.change_members(MembershipChange::Update(member)).await;
                 changed.map_or_else(|error| error.code(), |()| ErrorCode::NONE)
             }
             Err(error_code) => error_code,

@@ -3,7 +3,7 @@
 use cluster::control::ControlError;
 use metadata::records::KRaftVersionRange;
 use metadata::{Image, VoterEndpoint};
-use quorum::{MemberId, Replica};
+use quorum::{MemberId, QuorumReplica};
 use record::{BrokerId, Uuid};
 use wire::messages::add_raft_voter::Listener;
 use wire::{Array, ErrorCode};
@@ -33,10 +33,10 @@ pub const FOLLOWS: KRaftVersionRange = KRaftVersionRange { min_supported_version
 /// Returns the member of the quorum with this node id and `directory`, if it is among `replicas`. Kafka's tools read the id of the
 /// directory from its `meta.properties`. Directories that are older than this rule, and recovered ones, have another id in the quorum; the
 /// broker has registered the one in the file.
-pub fn find<'r>(replicas: &'r [Replica], node: i32, directory: Uuid, image: &Image) -> Option<&'r Replica> {
+pub fn find<'r>(replicas: &'r [QuorumReplica], node: i32, directory: Uuid, image: &Image) -> Option<&'r QuorumReplica> {
     let id = MemberId { node: BrokerId(node), directory };
     let is_registered = image.broker(id.node).is_some_and(|broker| broker.log_dirs.contains(&directory));
-    let is_it = |replica: &&Replica| MemberId::from(&replica.member) == id;
+    let is_it = |replica: &&QuorumReplica| MemberId::from(&replica.member) == id;
     replicas.iter().find(is_it).or_else(|| replicas.iter().find(|other| is_registered && other.member.node == id.node))
 }
 

@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use access::{Operation, Resource};
-use config::topic::Cleanup;
+use config::topic::CleanupPolicy;
 use net::wake::Wake;
 use net::{LateResponse, Outbox};
 use partitions::error_codes::{append_failure, delete_records_failure};
@@ -24,7 +24,7 @@ use wire::messages::delete_records::{
     DeleteRecordsTopic, DeleteRecordsTopicResult,
 };
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 use crate::node::Node;
 
 /// The offset in a DeleteRecords request that stands for the high watermark at the time of the deletion.
@@ -34,7 +34,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
 /// Deletes the records below the requested offsets. Runs on a pool thread, because the new log start offsets have to be on disk
 /// before the response.
-pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
         let checked = authorization.check(Operation::Delete, Resource::topic(topic.name));
@@ -49,7 +49,7 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
         delete(&mut topics, &deleting);
         topics
     };
-    Handled::Later(Box::pin(async move {
+    HandlerResult::Later(Box::pin(async move {
         let mut topics = match pool.run(work).await {
             Ok(topics) => topics,
             Err(unfinished) => return unfinished.close(),
@@ -227,7 +227,7 @@ impl Drop for LowWatermarkFuture<'_> {
 fn check_allowed(topic: &str, partition: &Partition) -> Result<(), ErrorCode> {
     match partition.cleanup() {
         _ if is_internal(topic) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),
-        Cleanup { deletes: false, compacts: true } => Err(ErrorCode::POLICY_VIOLATION),
+        CleanupPolicy { deletes: false, compacts: true } => Err(ErrorCode::POLICY_VIOLATION),
         _ => Ok(()),
     }
 }

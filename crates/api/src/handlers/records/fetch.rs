@@ -20,21 +20,21 @@ use std::time::Duration;
 use access::{Operation, Resource};
 use net::{LateResponse, Outbox};
 use partitions::fetch::{
-    FINAL_EPOCH, FetchClient, INITIAL_EPOCH, LeaderSide, READ_COMMITTED, READ_UNCOMMITTED, is_from_follower,
+    FINAL_EPOCH, FetchRequester, INITIAL_EPOCH, LeaderFetchContext, READ_COMMITTED, READ_UNCOMMITTED, is_from_follower,
 };
 use record::BrokerId;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::fetch::{FetchRequest, FetchResponse};
 use wire::{ErrorCode, Reader};
 
-use crate::call::{Call, Connection, Handled};
+use crate::call::{Call, Connection, HandlerResult};
 use crate::listener_view::ListenerView;
 use crate::node::Node;
 use full::FullFetch;
 use incremental::SessionFetchKind;
 
 /// Responds with records of the requested partitions at once, or parks the fetch until there are enough.
-pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if !matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED) || request.max_bytes < 0 {
         return reject(call, ErrorCode::INVALID_REQUEST, outbox);
     }
@@ -60,15 +60,20 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         // It would fall out of sync.
         call.exempt_node();
     }
-    let sender =
-        FetchClient::of(call.version(), &request, authorization, || leader_side(call.node), |rack| nearer(call, rack));
-    if let FetchClient::Follower(_) = sender {
+    let sender = FetchRequester::of(
+        call.version(),
+        &request,
+        authorization,
+        || leader_side(call.node),
+        |rack| nearer(call, rack),
+    );
+    if let FetchRequester::Follower(_) = sender {
         let connection = call.connection;
         // A false follower would make producers believe that their records are safe.
         if let Err(reason) =
             call.node.cluster.peer_admission.check(connection.listener, connection.peer.ip(), call.view.image())
         {
-            return Handled::Later(Box::pin(async move { LateResponse::Close(reason.into()) }));
+            return HandlerResult::Later(Box::pin(async move { LateResponse::Close(reason.to_string().into()) }));
         }
     }
     let max_wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
@@ -94,8 +99,12 @@ pub fn is_of_metadata_log(body: Reader<'_>, version: i16) -> bool {
     wire::decode_request(body, version).is_ok_and(|request| metadata_log::requested(&request).is_some())
 }
 
-fn leader_side(node: &Node) -> LeaderSide {
-    LeaderSide { id: node.config.node_id, clock: node.clock.clone(), throttles: Arc::clone(&node.partitions.throttles) }
+fn leader_side(node: &Node) -> LeaderFetchContext {
+    LeaderFetchContext {
+        id: node.config.node_id,
+        clock: node.clock.clone(),
+        throttles: Arc::clone(&node.partitions.throttles),
+    }
 }
 
 /// Returns the brokers in the consumer's `rack`, whose replicas are closer to it than this node's (KIP-392). Empty if this node is in
@@ -112,7 +121,7 @@ fn nearer(call: &Call<'_>, rack: &str) -> Box<[BrokerId]> {
     if near.contains(&call.node.config.node_id) { Box::default() } else { near }
 }
 
-fn reject(call: &Call<'_>, error_code: ErrorCode, outbox: &mut Outbox) -> Handled {
+fn reject(call: &Call<'_>, error_code: ErrorCode, outbox: &mut Outbox) -> HandlerResult {
     call.respond(outbox, &FetchResponse { error_code, ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }

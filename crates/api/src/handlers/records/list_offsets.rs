@@ -14,7 +14,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use net::Outbox;
 use partitions::error_codes::read_failure;
-use partitions::partition::{Partition, ReadEnd};
+use partitions::partition::{Partition, ReadUpperBound};
 use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use storage::ReadError;
 use wire::ErrorCode;
@@ -23,7 +23,7 @@ use wire::messages::list_offsets::{
     ListOffsetsTopicResponse,
 };
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
@@ -57,9 +57,9 @@ struct PartitionLookup {
 enum LookupState {
     Done(Option<FoundOffset>),
     /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
-    Timestamp(Arc<Partition>, ReadEnd, Timestamp),
+    Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
     /// The lookup, still to be made, of the partition's first record with the largest timestamp.
-    MaxTimestamp(Arc<Partition>, ReadEnd),
+    MaxTimestamp(Arc<Partition>, ReadUpperBound),
 }
 
 /// The sender of a ListOffsets request.
@@ -72,11 +72,11 @@ struct ListOffsetsSender {
 
 impl ListOffsetsSender {
     /// Returns the end up to which the sender reads partitions.
-    fn end(&self) -> ReadEnd {
+    fn end(&self) -> ReadUpperBound {
         match self.replica_id {
-            CONSUMER if self.reads_committed => ReadEnd::LastStable,
-            CONSUMER => ReadEnd::HighWatermark,
-            _ => ReadEnd::LogEnd,
+            CONSUMER if self.reads_committed => ReadUpperBound::LastStable,
+            CONSUMER => ReadUpperBound::HighWatermark,
+            _ => ReadUpperBound::LogEnd,
         }
     }
 }
@@ -91,7 +91,7 @@ struct FoundOffset {
 }
 
 /// Responds with an offset for each requested partition: at once, or after the lookups by timestamp.
-pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let is_level_valid = matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED);
     // A follower that had to pause could fall out of sync.
     if request.replica_id >= 0 {
@@ -114,13 +114,13 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
     let (mut topics, responder): (Vec<TopicLookup>, _) = (topics.collect(), call.responder());
     if topics.iter().all(|topic| topic.partitions.iter().all(PartitionLookup::is_done)) {
         respond(responder, &topics, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let work = move || {
         topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionLookup::run);
         topics
     };
-    Handled::Later(
+    HandlerResult::Later(
         call.node.pools.blocking_work.respond(work, move |topics, outbox| respond(responder, &topics, outbox)),
     )
 }
@@ -228,7 +228,7 @@ impl PartitionLookup {
 /// records: one of the others may be the right one.
 fn finish(
     partition: &Partition,
-    end: ReadEnd,
+    end: ReadUpperBound,
     found: Result<Option<(Offset, Timestamp)>, ReadError>,
 ) -> Result<Option<FoundOffset>, ErrorCode> {
     let found = found.map_err(|error| read_failure(&error))?;

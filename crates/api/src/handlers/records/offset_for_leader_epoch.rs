@@ -11,10 +11,10 @@ use wire::messages::offset_for_leader_epoch::{
     OffsetForLeaderTopicResult,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the end offset of the requested leader epoch for each partition. Consumers and followers get the same.
-pub fn handle(call: &Call<'_>, request: OffsetForLeaderEpochRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: OffsetForLeaderEpochRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if request.replica_id >= 0 {
         call.exempt_node();
     }
@@ -28,7 +28,7 @@ pub fn handle(call: &Call<'_>, request: OffsetForLeaderEpochRequest<'_>, outbox:
     });
     let response = OffsetForLeaderEpochResponse { topics: topics.collect(), ..Default::default() };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 fn response(

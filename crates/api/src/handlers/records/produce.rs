@@ -67,7 +67,9 @@ impl<'f> ProduceTurn<'f> {
             return Ok(None);
         }
         // Before the append: no marker would ever end a transaction in a partition that its coordinator doesn't know (KIP-890).
-        if !self.appends.verifications.is_empty() && !verify_transactions::enrol_at_once(node, &mut self.appends) {
+        if !self.appends.verifications.is_empty()
+            && !verify_transactions::complete_verification_at_once(node, &mut self.appends)
+        {
             let ProduceTurn { requests, appends } = std::mem::take(self);
             return Ok(Some(verify_transactions::append_when_verified(node, requests, appends)));
         }

@@ -12,15 +12,15 @@ use wire::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, PartitionData, TopicData, request,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the state of each partition, when its new in-sync replicas are committed.
-pub fn handle(call: &Call<'_>, request: AlterPartitionRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterPartitionRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let partitions = alterations(&request);
     let (broker, broker_epoch) = (BrokerId(request.broker_id), request.broker_epoch);
     let intent = AlterPartitions { broker, broker_epoch, partitions: partitions.clone() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let response = match node.cluster.control.ask(Intent::AlterPartitions(intent)).await {
             Ok(Reply::AlterPartitions(results)) => {
                 AlterPartitionResponse { topics: by_topic(&partitions, &results).into(), ..Default::default() }

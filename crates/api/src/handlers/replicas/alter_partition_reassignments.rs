@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{MAX_PARTITIONS_PER_BATCH, Reassign, Reassignment, ReassignmentOutcome};
+use metadata::decide::{MAX_PARTITIONS_PER_BATCH, ReassignReplicas, Reassignment, ReassignmentOutcome};
 use metadata::{Image, Intent, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
@@ -15,28 +15,28 @@ use wire::messages::alter_partition_reassignments::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// Begins or cancels the moves, and responds when that is in the cluster metadata. The new replicas copy the partitions afterwards.
 /// Rejects a request for more partitions than one metadata batch can change.
-pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(code) = call.authorization().check(Operation::Alter, Resource::CLUSTER) {
         refuse(call, code, &request, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let may_change_factor = request.allow_replication_factor_change;
     let partitions = match checked(call, &request) {
         Ok(partitions) => partitions,
         Err(error) => {
             respond(call.responder(), may_change_factor, &Err(error), outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
-    let intent = Intent::Reassign(Reassign { partitions, may_change_factor });
+    let intent = Intent::ReassignReplicas(ReassignReplicas { partitions, may_change_factor });
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let results = match node.cluster.control.ask(intent).await {
-            Ok(Reply::Reassign(outcomes)) => Ok(outcomes),
+            Ok(Reply::ReassignReplicas(outcomes)) => Ok(outcomes),
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
             Err(error) => Err(KafkaError::new(error.code(), error.to_string())),
         };
@@ -54,7 +54,9 @@ fn checked(call: &Call<'_>, request: &AlterPartitionReassignmentsRequest<'_>) ->
     let partitions: Vec<Reassignment> = request.topics.iter().flat_map(reassignments).collect();
     let moves = partitions.iter().filter(|wanted| is_move(call.view.image(), wanted)).count();
     if moves > MAX_PARTITIONS_PER_BATCH {
-        return Err(too_many(format!("the request moves {moves} partitions; at most {MAX_PARTITIONS_PER_BATCH} are moved at once")));
+        return Err(too_many(format!(
+            "the request moves {moves} partitions; at most {MAX_PARTITIONS_PER_BATCH} are moved at once"
+        )));
     }
     Ok(partitions)
 }

@@ -16,10 +16,10 @@ use wire::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirsResponse,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Begins to move the requested partitions to other log directories, and responds at once.
-pub fn handle(call: &Call<'_>, request: AlterReplicaLogDirsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterReplicaLogDirsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let refused = call.authorization().check(Operation::Alter, Resource::CLUSTER).err();
     let begin = |path: &str, topic: &str, index| refused.unwrap_or_else(|| begin_move(call, path, topic, index));
     // For a partition that is named several times, the last directory counts.
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: AlterReplicaLogDirsRequest<'_>, outbox: 
             .collect(),
     });
     call.respond(outbox, &AlterReplicaLogDirsResponse { results: results.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Begins to move the partition `index` of `topic` to the log directory at `path`, or remembers the directory for a partition of

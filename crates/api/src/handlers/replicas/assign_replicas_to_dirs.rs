@@ -12,15 +12,15 @@ use wire::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, DirectoryData, PartitionData, TopicData,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with a result for each replica, when the log directories are stored.
-pub fn handle(call: &Call<'_>, request: AssignReplicasToDirsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AssignReplicasToDirsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let assignments = assignments(&request);
     let (broker, broker_epoch) = (BrokerId(request.broker_id), request.broker_epoch);
     let intent = AssignReplicasToDirs { broker, broker_epoch, assignments: assignments.clone() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let response = match node.cluster.control.ask(Intent::AssignReplicasToDirs(intent)).await {
             Ok(Reply::AssignReplicasToDirs(results)) => {
                 let directories = results_by_directory(&assignments, &results).into();

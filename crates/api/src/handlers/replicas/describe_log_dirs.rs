@@ -20,7 +20,7 @@ use wire::messages::describe_log_dirs::{
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The partition indexes that a DescribeLogDirs request names, by topic name.
 type RequestedTopics<'r> = HashMap<&'r str, BTreeSet<i32>>;
@@ -59,7 +59,7 @@ const SEGMENTS_MAX: usize = 1024;
 ///
 /// Page cache queries run on a pool thread, for one request at a time, because they need at least one system call for each
 /// segment.
-pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let dirs = requested_dirs(call, &request);
     let responder = call.responder();
     let now = request.include_followers.then(|| call.node.clock.monotonic());
@@ -70,14 +70,14 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
     };
     if !request.include_cache {
         respond(responder, &describe(dirs, |partition| with_progress(log(partition), partition)), outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let work = move || {
         let mut budget = PageCacheQueryBudget(SEGMENTS_MAX);
         describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition))
     };
     let respond = move |dirs: Vec<DescribedDir>, outbox: &mut Outbox| respond(responder, &dirs, outbox);
-    Handled::Later(call.node.pools.page_cache_queries.respond(work, respond))
+    HandlerResult::Later(call.node.pools.page_cache_queries.respond(work, respond))
 }
 
 /// The number of segments that a DescribeLogDirs request may still look up in the page cache.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{ElectLeaders, Election, ElectionOutcome, ElectionType};
+use metadata::decide::{ElectLeaders, ElectionOutcome, ElectionTarget, ElectionType};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::PartitionIndex;
@@ -13,14 +13,14 @@ use wire::messages::elect_leaders::{
 };
 use wire::{Array, ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// Elects leaders for the requested partitions, and responds when they are in the cluster metadata. Rejects a request for more
 /// partitions than one metadata batch can change.
-pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(code) = call.authorization().check(Operation::Alter, Resource::CLUSTER) {
         reject(call, code, &KafkaError::new(code, code.message()), &request, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let election_type = match request.election_type {
         0 => ElectionType::Preferred,
@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Ou
             // Like Apache Kafka, responds without an error if the list of topics is empty.
             let is_empty = request.topic_partitions.as_ref().is_some_and(Array::is_empty);
             reject(call, if is_empty { ErrorCode::NONE } else { error.code }, &error, &request, outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
     let named =
@@ -38,12 +38,12 @@ pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Ou
     if call.view.are_too_many_partitions(named) {
         let response = ElectLeadersResponse { error_code: ErrorCode::POLICY_VIOLATION, ..Default::default() };
         call.respond(outbox, &response);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let partitions = request.topic_partitions.map(|topics| topics.iter().flat_map(|topic| elections(&topic)).collect());
     let elections = ElectLeaders { election_type, partitions, logs: Default::default() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let results = node.cluster.control.elect_leaders(elections).await;
         move |outbox: &mut Outbox| match results {
             Ok(outcomes) => respond(responder, &outcomes, outbox),
@@ -75,10 +75,10 @@ fn reject(
     call.respond(outbox, &response);
 }
 
-fn elections(topic: &TopicPartitions<'_>) -> Vec<Election> {
+fn elections(topic: &TopicPartitions<'_>) -> Vec<ElectionTarget> {
     let name: Arc<str> = topic.topic.into();
     let indexes = topic.partitions.iter().map(PartitionIndex);
-    indexes.map(|index| Election { topic: Arc::clone(&name), index }).collect()
+    indexes.map(|index| ElectionTarget { topic: Arc::clone(&name), index }).collect()
 }
 
 /// Responds to an ElectLeaders request with the result of each election. Successive results for the same topic share one entry.

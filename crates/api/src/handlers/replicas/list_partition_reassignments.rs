@@ -9,10 +9,10 @@ use wire::messages::list_partition_reassignments::{
     OngoingTopicReassignment,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the requested partitions whose replicas are moving; with all of them if the request names no topics.
-pub fn handle(call: &Call<'_>, request: ListPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ListPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let image = call.view.image();
     let topics: Vec<OngoingTopicReassignment<'_>> = match &request.topics {
         None => image.topics().iter().filter_map(|topic| reassignments(topic, topic.partitions())).collect(),
@@ -26,7 +26,7 @@ pub fn handle(call: &Call<'_>, request: ListPartitionReassignmentsRequest<'_>, o
         }
     };
     call.respond(outbox, &ListPartitionReassignmentsResponse { topics: topics.into(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns those of a topic's `partitions` whose replicas are moving; `None` without any.

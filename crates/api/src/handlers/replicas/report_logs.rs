@@ -10,16 +10,16 @@ use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex};
 use wire::ErrorCode;
 use wire::messages::report_logs::{ReportLogsRequest, ReportLogsResponse, ReportedEpoch, ReportedLog};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds when the elections that the logs allow are committed.
-pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let entry =
         |log: ReportedLog<'_>| ((log.topic_id, PartitionIndex(log.partition_index)), vec![replica_log(&request, &log)]);
     let logs = request.logs.iter().take(RecoverPartitions::LOGS_MAX).map(entry).collect();
     let intent = Intent::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let error_code = node.cluster.control.ask(intent).await.map_or_else(|error| error.code(), |_| ErrorCode::NONE);
         move |outbox: &mut Outbox| responder.respond(outbox, &ReportLogsResponse { error_code, ..Default::default() })
     })

@@ -17,11 +17,11 @@ use wire::messages::alter_user_scram_credentials::{
     ScramCredentialUpsertion,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Changes credentials, and responds with one result for each user when the changes are in force. The cluster metadata get only keys from
 /// which the password can't be found.
-pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let deletions = request.deletions.iter().map(|deletion| (deletion.name.to_owned(), deletion.mechanism));
     let wanted = AlterScramCredentials {
         deletions: deletions.collect(),
@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _o
     };
     let checked = call.authorization().check(Operation::Alter, Resource::CLUSTER);
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let names: Vec<String> = names(&wanted);
         let changes = changes(&wanted);
         let altered = match checked {

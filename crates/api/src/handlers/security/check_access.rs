@@ -6,13 +6,13 @@ use wire::messages::check_access::{AccessDecision, AccessQuestion, CheckAccessRe
 use wire::{ErrorCode, KafkaError, MESSAGE_BYTES_MAX};
 
 use super::acl_fields::NO_AUTHORIZER;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The most questions in one request. The decisions are longer than the questions.
 const QUESTIONS_MAX: usize = 10_000;
 
 /// Responds with the decision on each question, as this node would decide now. Nothing is counted or logged.
-pub fn handle(call: &Call<'_>, request: CheckAccessRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: CheckAccessRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let decisions = match call.view.authorizer() {
         None => Err(KafkaError::new(ErrorCode::SECURITY_DISABLED, NO_AUTHORIZER)),
         Some(_) if request.questions.len() > QUESTIONS_MAX => {
@@ -26,12 +26,12 @@ pub fn handle(call: &Call<'_>, request: CheckAccessRequest<'_>, outbox: &mut Out
         Err(KafkaError { code: error_code, message }) => {
             let error_message = message.as_deref();
             call.respond(outbox, &CheckAccessResponse { error_code, error_message, ..Default::default() });
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
     let decisions = decisions.iter().map(|(is_allowed, reason)| AccessDecision { is_allowed: *is_allowed, reason });
     call.respond(outbox, &CheckAccessResponse { decisions: decisions.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns whether the principal may use the operation, and the reason.

@@ -12,21 +12,21 @@ use wire::messages::create_acls::{AclCreation, AclCreationResult, CreateAclsRequ
 use wire::{ErrorCode, KafkaError};
 
 use super::acl_fields::check_may_alter;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::random_id;
 
 /// Adds the ACLs, and responds when this node decides by them. Other nodes follow.
-pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(error) = check_may_alter(call) {
         let results = request.creations.iter().map(|_| result(Some(&error)));
         call.respond(outbox, &CreateAclsResponse { results: results.collect(), ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let acls: Vec<Result<Acl, KafkaError>> = request.creations.iter().map(|creation| acl(&creation)).collect();
     let valid = acls.iter().flatten().map(|acl| (random_id(&call.node.rng), acl.clone()));
     let intent = Intent::CreateAcls(CreateAcls { acls: valid.collect() });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let failed = match node.cluster.control.ask(intent).await {
             Ok(Reply::CreateAcls) => None,
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),

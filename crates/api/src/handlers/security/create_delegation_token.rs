@@ -11,14 +11,14 @@ use wire::ErrorCode;
 use wire::messages::create_delegation_token::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
 use super::token_requests::{alter, delegation};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::random_id;
 
 /// Makes a token, and responds when nodes accept it.
-pub fn handle(call: &Call<'_>, request: CreateDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: CreateDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let token = new_token(call, &request);
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let change = token.as_ref().map(|(token, _)| TokenChange::Create(token.clone())).map_err(|code| *code);
         let created = alter(&node, &authorization, change).await.and(token);
         move |outbox: &mut Outbox| {

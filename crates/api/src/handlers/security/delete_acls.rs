@@ -14,20 +14,20 @@ use wire::messages::delete_acls::{
 use wire::{ErrorCode, KafkaError};
 
 use super::acl_fields;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Removes the ACLs that match the filters, and responds when this node no longer decides by them. Other nodes follow.
-pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(error) = acl_fields::check_may_alter(call) {
         let filter_results = request.filters.iter().map(|_| result(Err(&error))).collect();
         call.respond(outbox, &DeleteAclsResponse { filter_results, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let filters: Vec<Result<AclFilter, KafkaError>> =
         request.filters.iter().map(|filter| acl_fields::filter(&filter)).collect();
     let intent = Intent::DeleteAcls(DeleteAcls { filters: filters.iter().flatten().cloned().collect() });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let deleted = match node.cluster.control.ask(intent).await {
             Ok(Reply::DeleteAcls(deleted)) => Ok(deleted),
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),

@@ -10,10 +10,10 @@ use wire::messages::delete_acls::DeleteAclsFilter;
 use wire::messages::describe_acls::{AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse};
 
 use super::acl_fields;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the ACLs that match the filter, by resource.
-pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if call.view.authorizer().is_none() {
         let response = DescribeAclsResponse {
             error_code: ErrorCode::SECURITY_DISABLED,
@@ -21,14 +21,14 @@ pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Ou
             ..Default::default()
         };
         call.respond(outbox, &response);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let filter = match acl_fields::filter(&fields(&request)) {
         Ok(filter) => filter,
         Err(error) => {
             let (error_code, error_message) = (error.code, error.message.as_deref());
             call.respond(outbox, &DescribeAclsResponse { error_code, error_message, ..Default::default() });
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
     let all = call.view.image().acls().iter().map(|(_, acl)| acl);
@@ -37,7 +37,7 @@ pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Ou
     let resource = |acl: &Acl| (acl.resource_type, acl.pattern, Arc::clone(&acl.resource_name));
     let resources = matching.chunk_by(|one, next| resource(one) == resource(next)).map(described);
     call.respond(outbox, &DescribeAclsResponse { resources: resources.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the filter in a request, in the form in which DeleteAcls has it.

@@ -11,16 +11,16 @@ use wire::messages::describe_delegation_token::{
 };
 
 use super::token_requests::delegation;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that ACLs show it.
 /// If the request has `owners`, only tokens that one of them owns, has requested or may renew are returned, as in Apache Kafka.
-pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let delegation = match delegation(call) {
         Ok(delegation) => delegation,
         Err(error_code) => {
             call.respond(outbox, &DescribeDelegationTokenResponse { error_code, ..Default::default() });
-            return Handled::Done;
+            return HandlerResult::Done;
         }
     };
     let now_ms = call.node.clock.now_ms();
@@ -42,7 +42,7 @@ pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outb
     let shown = tokens.filter(|token| token.expiration_timestamp >= now_ms && is_wanted(token) && is_visible(token));
     let tokens = shown.filter_map(|token| Some(describe(token, delegation.hmac(&token.token_id)?))).collect();
     call.respond(outbox, &DescribeDelegationTokenResponse { tokens, ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns the principals that may always see a token: its owner, the one who has requested it, and its renewers.

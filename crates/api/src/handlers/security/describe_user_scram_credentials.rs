@@ -10,10 +10,10 @@ use wire::messages::describe_user_scram_credentials::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the mechanisms and iterations of the requested users, or of all users if none is named.
-pub fn handle(call: &Call<'_>, request: DescribeUserScramCredentialsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeUserScramCredentialsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let users = call.view.image().scram();
     let mut names: Vec<&str> = Vec::new();
     let mut occurrences: HashMap<&str, usize> = HashMap::new();
@@ -48,7 +48,7 @@ pub fn handle(call: &Call<'_>, request: DescribeUserScramCredentialsRequest<'_>,
         ..Default::default()
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 fn describe(users: &ScramUsers, name: &str, occurrences: usize) -> Result<Vec<CredentialInfo>, KafkaError> {

@@ -7,14 +7,14 @@ use wire::ErrorCode;
 use wire::messages::expire_delegation_token::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
 use super::token_requests::{alter, moved};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Ends a token at the request of its owner or of a renewer. A negative time removes it at once.
-pub fn handle(call: &Call<'_>, request: ExpireDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ExpireDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     let period_ms = Some(request.expiry_time_period_ms).filter(|period_ms| *period_ms >= 0);
     let change = moved(call, request.hmac, period_ms.map(|period_ms| node.clock.now_ms().saturating_add(period_ms)));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let expired = alter(&node, &authorization, change).await;
         move |outbox: &mut Outbox| {
             let response = ExpireDelegationTokenResponse {

@@ -11,24 +11,24 @@ use security::encryption::{SignedCertificate, SigningError, candidates, is_prese
 use wire::ErrorCode;
 use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// The size of the largest request for a certificate, in bytes. One with a hundred long names is smaller.
 const REQUEST_BYTES_MAX: usize = 100_000;
 
 /// Responds with the certificate, once this node or another one that has the key of the authority has signed it.
-pub fn handle(call: &Call<'_>, request: NodeCertificateRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: NodeCertificateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     if request.request.len() > REQUEST_BYTES_MAX {
         let error_message = Some("the request for a certificate is too large");
         let error_code = ErrorCode::INVALID_REQUEST;
         let refusal = NodeCertificateResponse { error_code, error_message, ..Default::default() };
         responder.respond(outbox, &refusal);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (text, is_passed_on) = (request.request.to_owned(), request.is_passed_on);
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let signed = sign(&node, text, is_passed_on).await;
         move |outbox: &mut Outbox| {
             let refusal = signed.as_ref().err().map(|error| (code(error), error.to_string()));

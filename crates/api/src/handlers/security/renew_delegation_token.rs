@@ -7,15 +7,15 @@ use wire::ErrorCode;
 use wire::messages::renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
 use super::token_requests::{alter, moved};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Renews a token at the request of its owner or of a renewer. As in Apache Kafka, no token is renewed for more than
 /// `delegation.token.expiry.time.ms` at once.
-pub fn handle(call: &Call<'_>, request: RenewDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: RenewDelegationTokenRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     let period_ms = period_ms(request.renew_period_ms, node.config.tokens.expiry_ms);
     let change = moved(call, request.hmac, Some(node.clock.now_ms().saturating_add(period_ms)));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let renewed = alter(&node, &authorization, change).await;
         move |outbox: &mut Outbox| {
             let response = RenewDelegationTokenResponse {

@@ -6,11 +6,11 @@ use security::authentication::{LoginFailure, LoginState};
 use wire::ErrorCode;
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::login::{accept, refuse};
 
 /// Passes the message to the login of the client, and responds with the next message. After a failed login, the connection closes.
-pub fn handle(call: &Call<'_>, request: SaslAuthenticateRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: SaslAuthenticateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let connection = call.connection;
     if !matches!(*connection.login.borrow(), LoginState::Exchanging(_)) {
         let text = match call.node.security.authentication.at(connection.listener) {
@@ -19,14 +19,14 @@ pub fn handle(call: &Call<'_>, request: SaslAuthenticateRequest<'_>, outbox: &mu
         };
         let (error_code, error_message) = (ErrorCode::ILLEGAL_SASL_STATE, Some(text));
         call.respond(outbox, &SaslAuthenticateResponse { error_code, error_message, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     match accept(call.node, connection, call.view, request.auth_bytes) {
         Ok(answer) => {
             let session_lifetime_ms = i64::try_from(answer.lifetime.as_millis()).unwrap_or(i64::MAX);
             let auth_bytes = &answer.message;
             call.respond(outbox, &SaslAuthenticateResponse { auth_bytes, session_lifetime_ms, ..Default::default() });
-            Handled::Done
+            HandlerResult::Done
         }
         Err(LoginFailure { text, reason, .. }) => {
             let responder = call.responder();

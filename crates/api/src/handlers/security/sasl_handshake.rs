@@ -7,16 +7,16 @@ use security::authentication::LoginState;
 use wire::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::login::refuse;
 
 /// Begins the login of a client, or its renewal (KIP-368). Responds with the mechanisms of the listener.
-pub fn handle(call: &Call<'_>, request: SaslHandshakeRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: SaslHandshakeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (responder, connection) = (call.responder(), call.connection);
     let illegal = SaslHandshakeResponse { error_code: ErrorCode::ILLEGAL_SASL_STATE, ..Default::default() };
     let Some(listener) = call.node.security.authentication.at(connection.listener) else {
         call.respond(outbox, &illegal);
-        return Handled::Done;
+        return HandlerResult::Done;
     };
     let mut state = connection.login.borrow_mut();
     if state.may_begin(requests::arrival()).is_err() {
@@ -25,12 +25,12 @@ pub fn handle(call: &Call<'_>, request: SaslHandshakeRequest<'_>, outbox: &mut O
             return refuse(call.node, connection, reason, move |outbox| responder.respond(outbox, &illegal));
         }
         call.respond(outbox, &illegal);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let names = listener.names();
     if listener.begin(&mut state, request.mechanism, call.version() == 0) {
         call.respond(outbox, &SaslHandshakeResponse { mechanisms: Array::Slice(&names), ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let asked: String = request.mechanism.chars().take(50).collect();
     let reason = format!("the client wants to log in by {asked:?}, which sasl.enabled.mechanisms lacks");

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{CreatePartitions, MorePartitions, PartitionCreation};
+use metadata::decide::{CreatePartitions, PartitionCreation, PartitionIncrease};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::BrokerId;
@@ -12,13 +12,13 @@ use wire::messages::create_partitions::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The first version of CreatePartitions whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 3;
 
 /// Adds partitions to the requested topics, and responds when the logs of the new partitions are open.
-pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (authorization, mut refused) = (call.authorization(), Vec::new());
     let mut topics = Vec::new();
     let mutations = call.mutations(STRICT_FROM);
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
     }
     let creation = CreatePartitions { topics, validate_only: request.validate_only };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
         let mut results: Vec<TopicResult> = match node.cluster.control.create_partitions(creation).await {
             Ok(results) => results.into_iter().map(TopicResult::new).collect(),
@@ -55,11 +55,11 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
     })
 }
 
-fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> MorePartitions {
+fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> PartitionIncrease {
     let assignments = topic.assignments.as_ref().map(|assignments| {
         assignments.iter().map(|assignment| assignment.broker_ids.iter().map(BrokerId).collect()).collect()
     });
-    MorePartitions { name: topic.name.to_owned(), count: topic.count, assignments }
+    PartitionIncrease { name: topic.name.to_owned(), count: topic.count, assignments }
 }
 
 struct TopicResult {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use cluster::{default_replicas, peers};
-use config::describe::{Described, Layers};
+use config::describe::{ConfigLayers, DescribedConfig};
 use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreation};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
@@ -18,7 +18,7 @@ use wire::messages::create_topics::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 use crate::node::Node;
 
 /// The first version of CreateTopics whose response contains the configs of the new topics.
@@ -27,7 +27,7 @@ const CONFIGS_FROM: i16 = 5;
 const STRICT_FROM: i16 = 6;
 
 /// Creates the requested topics, and responds when their logs are open.
-pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| new_topic(call.node, &topic));
     let mutations = mutations(call, &request);
@@ -48,12 +48,12 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
     let creation = default_replicas::decided_here(creation, &call.node.config, call.view.image());
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
         let results = node.cluster.control.create_topics(creation).await;
         move |outbox: &mut Outbox| {
             let view = node.view();
-            let layers = Layers::new(&node.config, view.image());
+            let layers = ConfigLayers::new(&node.config, view.image());
             let mut answers: Vec<TopicResult<'_>> = match &results {
                 Ok(results) => {
                     let answer = |creation| TopicResult::new(creation, &layers, &authorization, responder.version());
@@ -111,13 +111,13 @@ struct TopicResult<'r> {
     name: &'r str,
     /// The new topic with its configs, or the error for the client if it wasn't created. The configs are `None` if the client may not read
     /// them.
-    result: Result<(&'r CreatedTopic, Option<Vec<Described<'r>>>), KafkaError>,
+    result: Result<(&'r CreatedTopic, Option<Vec<DescribedConfig<'r>>>), KafkaError>,
 }
 
 impl<'r> TopicResult<'r> {
     fn new(
         creation: &'r TopicCreation,
-        layers: &Layers<'r>,
+        layers: &ConfigLayers<'r>,
         authorization: &ClientAuthorization,
         version: i16,
     ) -> TopicResult<'r> {
@@ -155,7 +155,7 @@ impl<'r> TopicResult<'r> {
     }
 }
 
-fn config<'r>(described: &'r Described<'_>) -> CreatableTopicConfigs<'r> {
+fn config<'r>(described: &'r DescribedConfig<'_>) -> CreatableTopicConfigs<'r> {
     CreatableTopicConfigs {
         name: described.name,
         value: described.value.as_deref(),

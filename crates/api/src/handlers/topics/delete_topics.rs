@@ -15,28 +15,28 @@ use wire::messages::delete_topics::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The first version of DeleteTopics whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 5;
 
 /// Deletes the requested topics, and responds when they are gone from the cluster metadata. Their files are deleted after
 /// `file.delete.delay.ms`.
-pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let selectors = selectors(call.version(), &request);
     let responder = call.responder();
     if !call.node.config.delete_topics {
         // As in Apache Kafka, versions before 3 don't know TOPIC_DELETION_DISABLED.
         let code = if call.version() < 3 { ErrorCode::INVALID_REQUEST } else { ErrorCode::TOPIC_DELETION_DISABLED };
         respond(responder, &fail_all(selectors, &code.into()), outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (selectors, mut refused) = check(call, selectors);
     // After the authorization, so that denied topics don't use up the quota (KIP-599).
     let selectors = within_quota(call, selectors, &mut refused);
     let (node, authorization, client) =
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let mut answers: Vec<TopicResult> =
             match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone() }).await {
                 Ok(deletions) => deletions.into_iter().map(TopicResult::new).collect(),

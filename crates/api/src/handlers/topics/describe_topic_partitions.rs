@@ -14,21 +14,21 @@ use wire::messages::describe_topic_partitions::{
 };
 use wire::{Array, ErrorCode};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::listener_view::ListenerView;
 
 /// The most partitions in one DescribeTopicPartitions response: the default of Apache Kafka's `max.request.partition.size.limit`.
 const PAGE_MAX: i32 = 2000;
 
 /// Responds with one page of topics and their partitions, ordered by topic name.
-pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let image = call.view.image();
     let start = request.cursor.as_ref().map_or(("", 0), |cursor| (cursor.topic_name, cursor.partition_index));
     if !is_cursor_valid(&request) {
         let topics = request.topics.iter().map(|topic| failed(topic.name, ErrorCode::INVALID_REQUEST));
         let response = DescribeTopicPartitionsResponse { topics: topics.collect(), ..Default::default() };
         call.respond(outbox, &response);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     // At least one partition, so that the client makes progress.
     let partitions_left = request.response_partition_limit.clamp(1, PAGE_MAX);
@@ -52,7 +52,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
         ..Default::default()
     };
     call.respond(outbox, &response);
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// Returns whether the position from which the client continues is valid: it is missing, or names a requested topic and no

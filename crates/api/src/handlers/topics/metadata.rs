@@ -14,11 +14,11 @@ use record::Uuid;
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseTopic};
 use wire::{ErrorCode, Text};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use response::{MetadataQuery, RequestedTopic};
 
 /// Responds with the brokers and the requested topics. Creates missing topics first, if the broker and the client allow that.
-pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let topics = match requested_topics(call.version(), &request) {
         Ok(topics) => topics,
         Err(error_code) => return reject(call, &request, error_code, outbox),
@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
     let (missing, refused) = query.creatable(missing);
     if missing.is_empty() {
         query.respond(call.node, call.view, &refused, outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     auto_create::create_then_respond(call, query, missing, refused)
 }
@@ -57,7 +57,7 @@ fn requested_topic(version: i16, topic: &MetadataRequestTopic<'_>) -> Result<Req
 }
 
 /// Responds to an invalid Metadata request with the error for every topic.
-fn reject(call: &Call<'_>, request: &MetadataRequest<'_>, error_code: ErrorCode, outbox: &mut Outbox) -> Handled {
+fn reject(call: &Call<'_>, request: &MetadataRequest<'_>, error_code: ErrorCode, outbox: &mut Outbox) -> HandlerResult {
     let topics = request.topics.iter().flat_map(|topics| topics.iter()).map(|topic| MetadataResponseTopic {
         error_code,
         // Names may be null from version 12 on.
@@ -66,5 +66,5 @@ fn reject(call: &Call<'_>, request: &MetadataRequest<'_>, error_code: ErrorCode,
         ..Default::default()
     });
     call.respond(outbox, &MetadataResponse { error_code, topics: topics.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use coordinator::transactions::{ProducerIdentity, TransactionPartitions, TransactionSender};
+use coordinator::transactions::{ProducerIdentity, TransactionPartitions, TransactionalProducerIdentity};
 use coordinator_runtime::groups::OFFSETS_TOPIC;
 use net::Outbox;
 use wire::ErrorCode;
@@ -12,7 +12,7 @@ use wire::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxn
 
 use super::fresh_producer_ids::fresh_producer_id;
 use super::{identity, known_to};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 use crate::topic_creation::create_internal_topic;
 
@@ -21,19 +21,19 @@ const FENCED_FROM: i16 = 2;
 
 /// Adds the partition of `__consumer_offsets` that stores the group to the transaction. Creates that topic first, if
 /// it is missing.
-pub fn handle(call: &Call<'_>, request: AddOffsetsToTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AddOffsetsToTxnRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let checked = authorization.check(Operation::Write, Resource::transactional_id(request.transactional_id));
     let checked = checked.and_then(|()| authorization.check(Operation::Read, Resource::group(request.group_id)));
     let is_named = if request.transactional_id.is_empty() { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) };
     if let Err(error_code) = checked.and(is_named) {
         call.respond(outbox, &AddOffsetsToTxnResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let (id, group) = (Box::<str>::from(request.transactional_id), Box::<str>::from(request.group_id));
     let producer = identity(request.producer_id, request.producer_epoch);
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let code = add(&node, &id, producer, &group).await.err().unwrap_or(ErrorCode::NONE);
         let error_code = known_to(responder.version(), FENCED_FROM, code);
         move |outbox: &mut Outbox| {
@@ -51,7 +51,7 @@ async fn add(node: &Node, id: &str, producer: ProducerIdentity, group: &str) -> 
     }
     let partition = node.coordinators.groups.partition_of(group).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let partitions = TransactionPartitions::from([(OFFSETS_TOPIC.into(), [partition.0].into())]);
-    let sender = TransactionSender { transactional_id: id, producer, has_own_epochs: false };
+    let sender = TransactionalProducerIdentity { transactional_id: id, producer, has_own_epochs: false };
     let fresh = async || fresh_producer_id(node).await;
     let add = node
         .coordinators

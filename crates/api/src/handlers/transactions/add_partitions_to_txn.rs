@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use coordinator::transactions::{ProducerIdentity, TransactionPartitions, TransactionSender};
+use coordinator::transactions::{ProducerIdentity, TransactionPartitions, TransactionalProducerIdentity};
 use net::Outbox;
 use partitions::internal_topics::is_internal;
 use partitions::view::View;
@@ -19,7 +19,7 @@ use wire::{Array, ErrorCode};
 
 use super::fresh_producer_ids::fresh_producer_id;
 use super::{identity, known_to};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// The first version of AddPartitionsToTxn that brokers send, for several transactions.
@@ -41,12 +41,12 @@ struct PartitionsToAdd {
 type PartitionErrorCodes = Vec<(Arc<str>, Vec<(i32, ErrorCode)>)>;
 
 /// Adds partitions to transactions, and responds when that is safe.
-pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (is_of_broker, authorization) = (call.version() >= OF_BROKERS_FROM, call.authorization());
     // These versions skip the ACLs of transactional ids and topics, so only brokers may send them (KIP-890).
     if is_of_broker && let Err(error_code) = authorization.check(Operation::ClusterAction, Resource::CLUSTER) {
         call.respond(outbox, &AddPartitionsToTxnResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     if is_of_broker {
         call.exempt_node();
@@ -72,7 +72,7 @@ pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &
         }],
     };
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let mut results = Vec::with_capacity(additions.len());
         for addition in additions {
             let added = addition.run(&node, is_of_broker, responder.version()).await;
@@ -149,7 +149,7 @@ impl PartitionsToAdd {
             return self.verify(node).await.unwrap_or_else(|code| self.results(|_, _| code));
         }
         let producer = self.producer;
-        let sender = TransactionSender { transactional_id: id, producer, has_own_epochs: is_of_broker };
+        let sender = TransactionalProducerIdentity { transactional_id: id, producer, has_own_epochs: is_of_broker };
         let fresh = async || fresh_producer_id(node).await;
         let add = node.coordinators.transactions.change(id, fresh, |state, step, _| {
             state.add_partitions(step, &sender, &self.partitions).map_err(Into::into)

@@ -8,13 +8,13 @@ use net::Outbox;
 use record::BrokerId;
 use wire::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the block, when its allocation is committed.
-pub fn handle(call: &Call<'_>, request: AllocateProducerIdsRequest, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: AllocateProducerIdsRequest, _outbox: &mut Outbox) -> HandlerResult {
     let allocation = AllocateProducerIds { broker: BrokerId(request.broker_id), broker_epoch: request.broker_epoch };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let response = match node.cluster.control.ask(Intent::AllocateProducerIds(allocation)).await {
             Ok(Reply::AllocateProducerIds(block)) => AllocateProducerIdsResponse {
                 producer_id_start: block.first.0,

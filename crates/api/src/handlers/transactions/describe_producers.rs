@@ -14,10 +14,10 @@ use wire::messages::describe_producers::{
 };
 use wire::{Array, ErrorCode, KafkaError};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// Responds with the active idempotent producers of each requested partition.
-pub fn handle(call: &Call<'_>, request: DescribeProducersRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeProducersRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     // Each partition appears once, however often the request names it, because it may have many producers.
     let mut seen = HashSet::new();
     let topics: Vec<(&str, TopicProducers)> = request
@@ -34,7 +34,7 @@ pub fn handle(call: &Call<'_>, request: DescribeProducersRequest<'_>, outbox: &m
         .collect();
     let topics = topics.iter().map(|(name, producers)| TopicResponse { name, partitions: producers.response() });
     call.respond(outbox, &DescribeProducersResponse { topics: topics.collect(), ..Default::default() });
-    Handled::Done
+    HandlerResult::Done
 }
 
 /// The idempotent producers of the requested partitions of one topic, or an error if the topic doesn't exist.

@@ -8,11 +8,11 @@ use wire::messages::describe_transactions::{
     DescribeTransactionsRequest, DescribeTransactionsResponse, TopicData, TransactionState,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::handlers::groups;
 
 /// Responds with the state of each requested transactional id.
-pub fn handle(call: &Call<'_>, request: DescribeTransactionsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: DescribeTransactionsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let query = |id: &str| {
         authorization.check(Operation::Describe, Resource::transactional_id(id))?;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use coordinator::transactions::{ProducerIdentity, TransactionSender};
+use coordinator::transactions::{ProducerIdentity, TransactionalProducerIdentity};
 use net::Outbox;
 use record::TransactionResult;
 use wire::ErrorCode;
@@ -12,7 +12,7 @@ use wire::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 
 use super::fresh_producer_ids::fresh_producer_id;
 use super::{identity, known_to};
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The first version of EndTxn in which each transaction has an epoch of its own.
 const OWN_EPOCHS_FROM: i16 = 5;
@@ -20,21 +20,21 @@ const OWN_EPOCHS_FROM: i16 = 5;
 const FENCED_FROM: i16 = 2;
 
 /// Decides how a transaction ends, and responds when the decision is safe. Its partitions learn of it afterwards.
-pub fn handle(call: &Call<'_>, request: EndTxnRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: EndTxnRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     let id = request.transactional_id;
     let checked = call.authorization().check(Operation::Write, Resource::transactional_id(id));
     let is_named = if id.is_empty() { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) };
     if let Err(error_code) = checked.and(is_named) {
         respond(&responder, Err(error_code), outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let (node, id) = (Arc::clone(call.node), Box::<str>::from(id));
     let producer = identity(request.producer_id, request.producer_epoch);
     let result = if request.committed { TransactionResult::Commit } else { TransactionResult::Abort };
     let has_own_epochs = call.version() >= OWN_EPOCHS_FROM;
-    Handled::later(async move {
-        let sender = TransactionSender { transactional_id: &id, producer, has_own_epochs };
+    HandlerResult::later(async move {
+        let sender = TransactionalProducerIdentity { transactional_id: &id, producer, has_own_epochs };
         // When the epochs of a producer id are used up, the next transaction needs a new id (KIP-890).
         let fresh = async || fresh_producer_id(&node).await;
         let end = node

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource, ResourceType};
-use coordinator::transactions::{ProducerIdentity, ProducerStart};
+use coordinator::transactions::{ProducerIdentity, ProducerInitRequest};
 use net::Outbox;
 use record::ProducerEpoch;
 use security::authorization::ClientAuthorization;
@@ -13,13 +13,13 @@ use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResp
 
 use super::fresh_producer_ids::fresh_producer_id;
 use super::{identity, known_to};
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 
 /// The first version of InitProducerId whose senders know PRODUCER_FENCED.
 const FENCED_FROM: i16 = 4;
 
 /// Responds with an unused id for an idempotent producer, or with the id and next epoch of a transactional one.
-pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // A producer that bumps its epoch sends both, and a new one neither (KIP-360).
     let lacks_id_or_epoch = (request.producer_id == -1) != (request.producer_epoch == -1);
@@ -27,24 +27,24 @@ pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut 
     let is_valid = if is_invalid { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) };
     if let Err(error_code) = check(&call.authorization(), request.transactional_id).and(is_valid) {
         respond(&responder, Err(error_code), outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let node = Arc::clone(call.node);
     // An idempotent producer has no coordinator: any broker gives it a new id, also for an epoch bump.
     let Some(id) = request.transactional_id else {
         if let Some(id) = node.cluster.producer_ids.take() {
             respond(&responder, Ok(ProducerIdentity { id, epoch: ProducerEpoch(0) }), outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
-        return Handled::later(async move {
+        return HandlerResult::later(async move {
             let id = fresh_producer_id(&node).await.map(|id| ProducerIdentity { id, epoch: ProducerEpoch(0) });
             move |outbox: &mut Outbox| respond(&responder, id, outbox)
         });
     };
     let (id, timeout_ms) = (Box::<str>::from(id), request.transaction_timeout_ms);
     let present = Some(identity(request.producer_id, request.producer_epoch)).filter(|present| present.id.0 != -1);
-    Handled::later(async move {
-        let start = ProducerStart { transactional_id: &id, timeout_ms, present };
+    HandlerResult::later(async move {
+        let start = ProducerInitRequest { transactional_id: &id, timeout_ms, present };
         let fresh = async || fresh_producer_id(&node).await;
         let init = node
             .coordinators

@@ -9,11 +9,11 @@ use record::{ProducerId, Timestamp};
 use wire::ErrorCode;
 use wire::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse, TransactionState};
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::handlers::groups;
 
 /// Responds with the transactional ids that match the filters of the request.
-pub fn handle(call: &Call<'_>, request: ListTransactionsRequest<'_>, outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: ListTransactionsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let known = |name: &str| State::ALL.into_iter().find(|state| state.name() == name);
     let unknown: Vec<String> =
         request.state_filters.iter().filter(|name| known(name).is_none()).map(str::to_owned).collect();
@@ -23,7 +23,7 @@ pub fn handle(call: &Call<'_>, request: ListTransactionsRequest<'_>, outbox: &mu
     if let Some(None) = compiled {
         let error_code = ErrorCode::INVALID_REGULAR_EXPRESSION;
         call.respond(outbox, &ListTransactionsResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let filter = TransactionFilter {
         producers: request.producer_id_filters.iter().map(ProducerId).collect(),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use coordinator_runtime::groups::OFFSETS_TOPIC;
 use coordinator_runtime::shards::HostedShard;
-use coordinator_runtime::transactions::{PartitionToVerify, Verification};
+use coordinator_runtime::transactions::{PartitionToVerify, TransactionVerification};
 use net::Outbox;
 use partitions::view::View;
 use record::{PartitionIndex, Timestamp};
@@ -19,7 +19,7 @@ use wire::messages::txn_offset_commit::{
 use wire::{Array, ErrorCode, Message as _, Reader, Writer};
 
 use super::identity;
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
 /// The first version of TxnOffsetCommit that also adds the group to the transaction.
@@ -31,13 +31,13 @@ const LOADING_FROM: i16 = 2;
 type PartitionErrorCodes = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
 
 /// Stores the offsets until the transaction ends, and responds when that is safe.
-pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let (version, authorization) = (call.version(), call.authorization());
     // The coordinator of the transaction may be another broker, and the received request is gone until it answers.
     let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
     request.encode(&mut Writer::new(&mut bytes, &mut cuts), version);
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let results = commit(&node, &bytes, version, &authorization).await;
         move |outbox: &mut Outbox| {
             let topics = results.iter().map(|(name, partitions)| TxnOffsetCommitResponseTopic {
@@ -122,14 +122,14 @@ async fn store(
     let shard = node.coordinators.groups.shard_of_group(request.group_id)?;
     shard.check_writable()?;
     // Before the write: without a marker, the offsets would stay pending for ever (KIP-890).
-    enrol(node, view, &shard, request, version).await?;
+    complete_verification(node, view, &shard, request, version).await?;
     let producer = identity(request.producer_id, request.producer_epoch);
     let ran = shard.run_in_transaction(producer, |state, step| state.txn_offset_commit(step, request))?;
     ran.committed().await
 }
 
 /// Verifies that the transaction has the partition of `__consumer_offsets` that stores the group.
-async fn enrol(
+async fn complete_verification(
     node: &Node,
     view: &View,
     shard: &HostedShard,
@@ -138,17 +138,17 @@ async fn enrol(
 ) -> Result<(), ErrorCode> {
     let (partition, producer) = (shard.partition(), identity(request.producer_id, request.producer_epoch));
     let now = Timestamp(node.clock.now_ms());
-    let begun = partition.begin_enrolment(producer.id, producer.epoch, 0, now);
-    let Some(enrolment) = begun.map_err(|_| ErrorCode::INVALID_PRODUCER_EPOCH)? else { return Ok(()) };
+    let begun = partition.begin_verification(producer.id, producer.epoch, 0, now);
+    let Some(verification_guard) = begun.map_err(|_| ErrorCode::INVALID_PRODUCER_EPOCH)? else { return Ok(()) };
     let topic = view.topic(OFFSETS_TOPIC).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
     let (topic, partition) = (Arc::clone(&topic.name), Arc::clone(partition));
-    let verification = Verification {
+    let verification = TransactionVerification {
         transactional_id: request.transactional_id.into(),
         producer,
         adds: version >= ADDS_FROM,
-        partitions: vec![PartitionToVerify { topic, partition, enrolment }],
+        partitions: vec![PartitionToVerify { topic, partition, verification_guard }],
     };
-    let answers = node.coordinators.transactions.enrol(&verification).await;
+    let answers = node.coordinators.transactions.complete_verification(&verification).await;
     answers.into_iter().collect::<Result<(), _>>().map_err(|code| match code {
         // Producers retry after this code without looking for another coordinator.
         ErrorCode::NETWORK_EXCEPTION | ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {

@@ -16,7 +16,7 @@ use wire::messages::write_txn_markers::{
     WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 
 /// The client ids of coordinators begin or end with these texts: those of Ottla, and those of Apache Kafka in a mixed cluster.
 const COORDINATORS: (&str, &str) = ("ottla-transactions-", "-txn-marker-sender");
@@ -25,7 +25,7 @@ const COORDINATORS: (&str, &str) = ("ottla-transactions-", "-txn-marker-sender")
 type MarkerErrorCodes = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode>>>;
 
 /// Writes the markers, and responds when they are safe. The sender needs CLUSTER_ACTION or ALTER on the cluster.
-pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> Handled {
+pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, now, responder) = (call.node, Timestamp(call.node.clock.now_ms()), call.responder());
     let authorization = call.authorization();
     // `may` first, so that a broker, which needs only CLUSTER_ACTION, causes no denial in the logs.
@@ -51,7 +51,7 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
     }
     let mut results: MarkerErrorCodes =
         request.markers.iter().map(|marker| (marker.producer_id, BTreeMap::new())).collect();
-    Handled::later(async move {
+    HandlerResult::later(async move {
         for (producer, topic, index, marked) in written {
             let committed = match marked {
                 // The coordinator never sends an acknowledged marker again, so it must survive a change of leader.

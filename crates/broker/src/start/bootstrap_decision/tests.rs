@@ -3,9 +3,9 @@
 
 use super::*;
 
-const BOTH: Roles = Roles { broker: true, controller: true };
-const BROKER: Roles = Roles { broker: true, controller: false };
-const CONTROLLER: Roles = Roles { broker: false, controller: true };
+const BOTH: ProcessRoles = ProcessRoles { broker: true, controller: true };
+const BROKER: ProcessRoles = ProcessRoles { broker: true, controller: false };
+const CONTROLLER: ProcessRoles = ProcessRoles { broker: false, controller: true };
 
 /// Returns the id that ends with `byte`, for clusters and directories.
 fn id(byte: u8) -> Uuid {
@@ -26,7 +26,7 @@ fn unreachable_node() -> NodeState {
 }
 
 /// Returns the node 1 with the directory 1, which names the nodes `a:1`, `b:1` and so on with these states.
-fn node(stored: Option<Membership>, roles: Roles, states: &[NodeState]) -> BootstrapFacts {
+fn node(stored: Option<Membership>, roles: ProcessRoles, states: &[NodeState]) -> BootstrapFacts {
     let named = states.iter().zip(["a:1", "b:1", "c:1"]);
     BootstrapFacts {
         stored,
@@ -41,10 +41,10 @@ fn node(stored: Option<Membership>, roles: Roles, states: &[NodeState]) -> Boots
 /// Returns the step of a node in one or two words, with the nodes through which it joins; an error begins with `refused`.
 fn outcome(starting: &BootstrapFacts) -> String {
     match decide(starting) {
-        Ok(Step::Continue(_)) => "continue".to_owned(),
-        Ok(Step::Found) => "found".to_owned(),
-        Ok(Step::Join { through, .. }) => format!("join {}", through.join(" ")),
-        Ok(Step::Wait { reason, .. }) => reason,
+        Ok(BootstrapStep::Continue(_)) => "continue".to_owned(),
+        Ok(BootstrapStep::Found) => "found".to_owned(),
+        Ok(BootstrapStep::Join { through, .. }) => format!("join {}", through.join(" ")),
+        Ok(BootstrapStep::Wait { reason, .. }) => reason,
         Err(error) => format!("refused: {error}"),
     }
 }
@@ -161,10 +161,10 @@ impl Peer {
             return;
         }
         match decide(&self.starting).unwrap() {
-            Step::Found => self.cluster = Some(self.starting.directory),
-            Step::Join { cluster, .. } => self.cluster = Some(cluster),
-            Step::Wait { founder, .. } => self.founder = founder,
-            Step::Continue(_) => unreachable!("the directory is empty"),
+            BootstrapStep::Found => self.cluster = Some(self.starting.directory),
+            BootstrapStep::Join { cluster, .. } => self.cluster = Some(cluster),
+            BootstrapStep::Wait { founder, .. } => self.founder = founder,
+            BootstrapStep::Continue(_) => unreachable!("the directory is empty"),
         }
     }
 }

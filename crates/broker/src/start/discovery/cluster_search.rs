@@ -12,14 +12,14 @@ use std::time::Duration;
 use api::node::random_id;
 use cluster::membership::outdated_marker;
 use cluster::membership::own_addresses::{OwnAddresses, endpoints_for_nodes, voter_endpoints};
-use config::{Config, NamedNode};
+use config::{Config, SeedAddress};
 use host::{Clock, Disk, Rng};
 use metadata::VoterEndpoint;
-use net::outgoing::{Address, Protection};
+use net::outgoing::{Address, ClientSecurity};
 use quorum::{OpenError, Quorum, Roster};
 use record::{BrokerId, Uuid};
 use security::authentication::{Authentication, AuthenticationSources, NodeLogin};
-use security::encryption::{Encryption, EncryptionSources, ListenerConfigs, ServeTls};
+use security::encryption::{Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
 use tokio::time::sleep;
 
 use super::controller_credentials::protection_to_named;
@@ -27,7 +27,9 @@ use super::interim_service::{InterimServer, InterimService};
 use super::peer_requests::JoinResult;
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, ask_all, follow, join};
-use crate::start::bootstrap_decision::{BootstrapFacts, FoundingError, Membership, NodeState, SeedNode, Step, decide};
+use crate::start::bootstrap_decision::{
+    BootstrapFacts, BootstrapStep, FoundingError, Membership, NodeState, SeedNode, decide,
+};
 use crate::start::directories::DataDirectories;
 use crate::start::error::StartError;
 use crate::start::{kafka_replacement, meta_properties};
@@ -70,7 +72,7 @@ pub struct ClusterSearch<'a> {
     /// The file with the certificate authority that signed the certificates of the named nodes (`--ca`); `None` without the option.
     pub authority: Option<&'a Path>,
     /// The certificate of the encrypted listeners, if options of `ottla serve` name one.
-    pub serve: Option<&'a ServeTls>,
+    pub serve: Option<&'a ServeCertificateOptions>,
     /// `true` if the node continues the metadata of Apache Kafka's controllers.
     pub continues_kafka: bool,
     /// The login of this node at others, if options of `ottla serve` name one.
@@ -138,10 +140,10 @@ pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
     // A single node has nobody to ask, and starts without the network.
     if !knows_others && starting.named.iter().all(|named| named.state == NodeState::Itself) {
         return Ok(match decide(&starting)? {
-            Step::Continue(_) if only_follows => {
+            BootstrapStep::Continue(_) if only_follows => {
                 return Err(FoundingError::NoController { dir: starting.data_dir }.into());
             }
-            Step::Continue(membership) => {
+            BootstrapStep::Continue(membership) => {
                 ClusterPlacement { continues_kafka, ..ClusterPlacement::member(membership, Vec::new(), &starting) }
             }
             _ => config.check_founding().map(|()| founder)?,
@@ -160,7 +162,7 @@ pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
     })?;
     let protection = match protection_to_named(config, search.authority, &encryption, search.login) {
         // Settings that name no other node need not fit any. The node then learns about its members once it runs.
-        Err(_) if !starting.names_others() => Protection::default(),
+        Err(_) if !starting.names_others() => ClientSecurity::default(),
         protection => protection?,
     };
     let seed_query = SeedQuery { config, own: Arc::new(own), protection, directory: stored_id };
@@ -178,8 +180,8 @@ pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
 
 /// Returns the nodes that the settings name, before any of them was asked.
 fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<SeedNode> {
-    let has_own_id = |node: &NamedNode| node.id.is_some() && node.id == config.cluster.node_id;
-    let named = |node: &NamedNode| SeedNode {
+    let has_own_id = |node: &SeedAddress| node.id.is_some() && node.id == config.cluster.node_id;
+    let named = |node: &SeedAddress| SeedNode {
         address: node.address.to_string(),
         id: node.id,
         state: match has_own_id(node) || own.has(&node.address) {
@@ -218,7 +220,7 @@ async fn check_member(
         starting.check_deciders(search.continues_kafka)?;
     }
     roster.iter().for_each(|roster| overlook_lost_members(&mut starting, roster));
-    let Step::Continue(membership) = decide(&starting)? else { unreachable!("the directory has a cluster") };
+    let BootstrapStep::Continue(membership) = decide(&starting)? else { unreachable!("the directory has a cluster") };
     if let Some(silent) = starting.silent() {
         tracing::warn!(
             "{silent} did not say to which cluster it belongs, so this node continues in the cluster {}, which its data has",
@@ -279,17 +281,17 @@ async fn wait_for_cluster(
         interim_server.resume().map_err(StartError::Threads)?;
         ask_all(seed_query, &mut starting, PATIENCE).await;
         let step = decide(&starting)?;
-        if matches!(step, Step::Join { .. }) {
+        if matches!(step, BootstrapStep::Join { .. }) {
             // The cluster connects as soon as it has taken this node, and must reach the member.
             interim_server.pause();
         }
         let reason = match step {
-            Step::Found => {
+            BootstrapStep::Found => {
                 // Nodes that still ask must hear this, or they could agree on a second founder.
                 waiting.expect_founder(Some(starting.directory));
                 return Ok(ClusterPlacement::founder(config, &starting));
             }
-            Step::Join { cluster, through } => {
+            BootstrapStep::Join { cluster, through } => {
                 let named = config.cluster.named.iter().filter(|node| through.contains(&node.address.to_string()));
                 let through: Vec<Address> = named.map(|node| address(&node.address)).collect();
                 let only_follows = fetches_metadata || starting.finds_kafka();
@@ -306,11 +308,11 @@ async fn wait_for_cluster(
                     JoinResult::Nothing(reason) => format!("waiting for the cluster: {reason}"),
                 }
             }
-            Step::Wait { reason, founder } => {
+            BootstrapStep::Wait { reason, founder } => {
                 waiting.expect_founder(founder);
                 reason
             }
-            Step::Continue(_) => unreachable!("the directory is empty"),
+            BootstrapStep::Continue(_) => unreachable!("the directory is empty"),
         };
         // The first round doesn't warn: nodes that start together often miss each other once.
         if reason != last_reason && pause > FIRST_PAUSE {
@@ -345,7 +347,7 @@ pub fn open_quorum(
         kafka_replacement::continue_quorum(disk, config, &options)?;
     }
     if placement.cluster.is_some() {
-        options.start = quorum::Start::Join;
+        options.start = quorum::StartMode::Join;
     }
     // The directory gets the first id, a new cluster the second one.
     let mut ids = Some(placement.directory);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use cluster::membership::own_addresses::listener_for_nodes;
 use config::Config;
-use net::outgoing::{Protection, Tls};
+use net::outgoing::{ClientSecurity, Tls};
 use security::authentication::{NodeLogin, login_to};
 use security::encryption::{EncryptedListener, Encryption, configured, has_keystore};
 
@@ -18,7 +18,7 @@ pub fn protection_to_named(
     authority: Option<&Path>,
     encryption: &Encryption,
     login: Option<&NodeLogin>,
-) -> Result<Protection, StartError> {
+) -> Result<ClientSecurity, StartError> {
     let (cluster, tls) = (&config.cluster, tls_to_named(config, authority, encryption)?);
     Ok(login_to(config, &cluster.named_listener, cluster.named_protocol.has_sasl(), login, tls)?)
 }

@@ -10,13 +10,13 @@ use std::time::Duration;
 use cluster::membership::own_addresses::OwnAddresses;
 use config::Config;
 use host::{Clock, Disk};
-use net::outgoing::{Address, Protection, Tls};
+use net::outgoing::{Address, ClientSecurity, Tls};
 use security::authentication::{NodeLogin, login_to};
 use security::encryption::{
-    DIR, EncryptionError, ServeTls, SignedCertificate, SigningError, ask_for_certificate, certificate_names,
-    configured, connect_options, has_keystore,
+    DIR, EncryptionError, ServeCertificateOptions, SignedCertificate, SigningError, ask_for_certificate,
+    certificate_names, configured, connect_options, has_keystore,
 };
-use tls::{Authority, AuthorityError, CertificateRequest, MemberCertificate, inviting_authority};
+use tls::{Authority, AuthorityError, CertificateRequest, IssuedNodeCertificate, inviting_authority};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
 use wire::messages::node_certificate::NodeCertificateRequest;
@@ -34,7 +34,7 @@ const NEEDS_INVITATION: &str = "with --tls, a node needs a certificate from the 
 /// The options with which a node gets its certificate.
 pub struct InvitationOptions<'a> {
     /// The source of the certificates of the listeners (`--tls`); `None` without the option.
-    pub serve: Option<&'a ServeTls>,
+    pub serve: Option<&'a ServeCertificateOptions>,
     /// The file with the invitation (`--cert`); `None` without the option.
     pub invitation: Option<&'a Path>,
     /// The login of this node at others (`--as`); `None` without the option.
@@ -100,8 +100,11 @@ pub fn get_certificate(
 }
 
 /// Returns whether the certificate of a listener comes from a private authority.
-fn needs_private_certificate(config: &Config, serve: Option<&ServeTls>) -> Result<bool, EncryptionError> {
-    if !matches!(serve, Some(ServeTls::Private { .. })) {
+fn needs_private_certificate(
+    config: &Config,
+    serve: Option<&ServeCertificateOptions>,
+) -> Result<bool, EncryptionError> {
+    if !matches!(serve, Some(ServeCertificateOptions::Private { .. })) {
         return Ok(false);
     }
     for listener in config.listeners.iter().filter(|listener| listener.is_encrypted) {
@@ -129,7 +132,7 @@ fn has_certificate(disk: &Disk, dir: &Path, now_ms: i64, invitation: Option<&[u8
 
 /// Returns whether the directory `dir` has a valid certificate that another node has signed.
 fn has_member_certificate(disk: &Disk, dir: &Path, now_ms: i64) -> Result<bool, StartError> {
-    match MemberCertificate::find(disk, dir).map_err(refused)? {
+    match IssuedNodeCertificate::find(disk, dir).map_err(refused)? {
         Some(own) => own.is_valid(now_ms).map_err(refused),
         None => Ok(false),
     }
@@ -138,7 +141,7 @@ fn has_member_certificate(disk: &Disk, dir: &Path, now_ms: i64) -> Result<bool, 
 /// Asks the nodes at these addresses, again and again, until one of them returns the signed certificate or a refusal.
 async fn ask_until_signed(
     others: &[Address],
-    protection: Protection,
+    protection: ClientSecurity,
     request: &str,
 ) -> Result<SignedCertificate, StartError> {
     let (options, request) = (connect_options(protection), NodeCertificateRequest { request, is_passed_on: false });

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
 use cluster::membership::roster_request::is_kafkas_controller;
-use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection, Protection};
+use net::outgoing::{Address, CallError, ClientSecurity, ConnectError, ConnectOptions, Connection};
 use record::{BrokerId, Uuid};
 use wire::ErrorCode;
 use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
@@ -38,7 +38,7 @@ pub enum JoinResult {
 }
 
 /// Returns the options of connections that last for one or two requests. Each step may take `patience`.
-pub fn connect_options(protection: Protection, patience: Duration) -> ConnectOptions {
+pub fn connect_options(protection: ClientSecurity, patience: Duration) -> ConnectOptions {
     ConnectOptions {
         client_id: "ottla-node".to_owned(),
         software: "ottla",

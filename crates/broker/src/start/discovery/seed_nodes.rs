@@ -8,7 +8,7 @@ use cluster::membership::join_decision::{PROTOCOL_VERSIONS, with_last_advice};
 use cluster::membership::own_addresses::OwnAddresses;
 use config::Config;
 use metadata::Endpoint;
-use net::outgoing::{Address, Protection};
+use net::outgoing::{Address, ClientSecurity};
 use record::Uuid;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, timeout};
@@ -30,7 +30,7 @@ pub struct SeedQuery<'a> {
     /// The addresses of this node itself.
     pub own: Arc<OwnAddresses>,
     /// The protection of connections to the named nodes.
-    pub protection: Protection,
+    pub protection: ClientSecurity,
     /// The `directory.id` of the data directory, by which the cluster recognizes a node that returns; `None` if the directory is empty.
     pub directory: Option<Uuid>,
 }

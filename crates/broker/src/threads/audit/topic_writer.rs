@@ -12,11 +12,11 @@ use std::time::Duration;
 use api::node::Node;
 use api::topic_creation;
 use metadata::Topic;
-use partitions::broker_connections::{BrokerConnections, BrokerRoute};
+use partitions::broker_connections::{BrokerConnectOptions, BrokerConnections};
 use partitions::error_codes::{append_failure, invalid_batch};
 use partitions::partition::Partition;
 use record::{BatchBuilder, Compression, Timestamp};
-use storage::Outcomes;
+use storage::AppendOutcomes;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -55,7 +55,7 @@ impl AuditTopicThread {
         node: &Arc<Node>,
         topic: String,
         lines: mpsc::Receiver<String>,
-        route: BrokerRoute,
+        route: BrokerConnectOptions,
     ) -> io::Result<AuditTopicThread> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let writer =
@@ -152,7 +152,8 @@ impl AuditTopicWriter {
         let batch = encode(lines, codec, now);
         let batch = record::validate(&batch, &rules).map_err(|invalid| invalid_batch(&invalid, &[]))?;
         partition.check_in_sync()?;
-        let appended = partition.append(&[batch], now, &mut Outcomes::new()).map_err(|error| append_failure(&error))?;
+        let appended =
+            partition.append(&[batch], now, &mut AppendOutcomes::new()).map_err(|error| append_failure(&error))?;
         let reached = timeout(WRITE_MAX, partition.reached(appended)).await;
         reached.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|error| append_failure(&error))
     }

@@ -137,7 +137,7 @@ fn batch_of_four(bench: &mut Bench) -> (ProducerBatch, Vec<Delivery>) {
 /// Returns the first byte of each record's value in the batch.
 fn values(batch: &ProducerBatch) -> Vec<u8> {
     let (parsed, mut scratch) = (record::Batch::parse(batch.bytes()).unwrap(), Vec::new());
-    let records = parsed.records(&record::Limits::default(), &mut scratch).unwrap();
+    let records = parsed.records(&record::DecompressionLimits::default(), &mut scratch).unwrap();
     records.map(|record| record.unwrap().value.unwrap()[0]).collect()
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use host::Clock;
 use metadata::Image;
 use metadata::decide::RegisterBroker;
-use observer::{End, Timing};
+use observer::{LifecycleOutcome, LifecycleTimeouts};
 use partitions::hosting::DoubtfulReplicas;
 use tokio::sync::watch;
 
@@ -13,14 +13,14 @@ use crate::peers::reports::alter_partition::LedPartitions;
 use crate::peers::reports::replica_dirs::ReplicaDirs;
 
 /// The end of a broker's lifecycle.
-pub type LifecycleEnd = End;
+pub type LifecycleEnd = LifecycleOutcome;
 
 /// The inputs that the lifecycle of a broker depends on.
 pub struct BrokerLifecycle {
     /// The registration, without the fields that each attempt sets itself.
     pub registration: RegisterBroker,
     /// The times of heartbeats, sessions and attempts to register.
-    pub timing: Timing,
+    pub timing: LifecycleTimeouts,
     /// The clock for heartbeats.
     pub clock: Clock,
     /// The newest cluster metadata that this node has applied. There is a new version, too, when a view with them is published.

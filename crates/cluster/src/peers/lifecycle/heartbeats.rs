@@ -8,7 +8,7 @@ use controller::{Heartbeat, HeartbeatReply};
 use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
 use metadata::{Intent, Reply};
 use net::outgoing::Connection;
-use observer::{Action, Life, LifeAnswer, Registration};
+use observer::{LifecycleAction, LifecycleResponse, LifecycleStateMachine, Registration};
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
@@ -25,7 +25,7 @@ const QUICK_INTERVAL: Duration = Duration::from_millis(500);
 const QUICK_LEASE: Duration = Duration::from_secs(2);
 
 struct HeartbeatResult {
-    answer: LifeAnswer,
+    answer: LifecycleResponse,
     /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
     renews_lease: bool,
     /// The connection over which the answer came; `None` if the controller is that of this node.
@@ -36,7 +36,8 @@ struct HeartbeatResult {
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> LifecycleEnd {
     let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
     let previous_epoch = lifecycle.registration.previous_epoch;
-    let mut manager = Life::new(id, incarnation, previous_epoch, lifecycle.timing, lifecycle.clock.monotonic());
+    let mut manager =
+        LifecycleStateMachine::new(id, incarnation, previous_epoch, lifecycle.timing, lifecycle.clock.monotonic());
     let dirs = Arc::clone(&lifecycle.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
@@ -57,8 +58,8 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> Lifecy
             manager.stop(now);
         }
         let answer = match manager.next(now) {
-            Action::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
-            Action::Heartbeat(heartbeat) => {
+            LifecycleAction::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
+            LifecycleAction::Heartbeat(heartbeat) => {
                 // Before the heartbeat, so that a change of the controller during it still ends the lease.
                 active.mark_unchanged();
                 let beat = beat(peers, &lifecycle.registration, heartbeat).await;
@@ -70,12 +71,13 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> Lifecy
                 } else {
                     peers.0.lease.end()
                 }
-                is_behind = !beat.renews_lease && matches!(beat.answer, LifeAnswer::Heartbeat { is_fenced: false, .. });
+                is_behind =
+                    !beat.renews_lease && matches!(beat.answer, LifecycleResponse::Heartbeat { is_fenced: false, .. });
                 connection = beat.connection;
                 beat.answer
             }
-            Action::End(end) => return end,
-            Action::Wait(until) => {
+            LifecycleAction::End(end) => return end,
+            LifecycleAction::Wait(until) => {
                 let needs_lease = tokio::select! {
                     () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
                     _ = lifecycle.images.changed() => is_behind,
@@ -115,7 +117,7 @@ fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycle) -> (Duration, 
     }
 }
 
-async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registration) -> LifeAnswer {
+async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registration) -> LifecycleResponse {
     let registration = RegisterBroker {
         incarnation: attempt.incarnation,
         previous_epoch: attempt.previous_epoch,
@@ -125,9 +127,9 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         // The lock on the data directories proves that the previous process is gone.
         let registration = RegisterBroker { previous_is_gone: true, ..registration };
         return match peers.control().ask(Intent::RegisterBroker(registration)).await {
-            Ok(Reply::RegisterBroker(BrokerEpoch(epoch))) => LifeAnswer::Registration { error_code: 0, epoch },
+            Ok(Reply::RegisterBroker(BrokerEpoch(epoch))) => LifecycleResponse::Registration { error_code: 0, epoch },
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
-            Err(error) => LifeAnswer::Registration { error_code: error.code().0, epoch: -1 },
+            Err(error) => LifecycleResponse::Registration { error_code: error.code().0, epoch: -1 },
         };
     }
     let cluster = registration.cluster_id.to_string();
@@ -144,10 +146,12 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         continued_broker_epoch: registration.continued_epoch,
     };
     let response = peers.call_active(&request, deadline(peers)).await;
-    let Some(response) = response else { return LifeAnswer::Nothing };
+    let Some(response) = response else { return LifecycleResponse::Nothing };
     match response.read::<BrokerRegistrationResponse>() {
-        Ok(response) => LifeAnswer::Registration { error_code: response.error_code.0, epoch: response.broker_epoch },
-        Err(_) => LifeAnswer::Nothing,
+        Ok(response) => {
+            LifecycleResponse::Registration { error_code: response.error_code.0, epoch: response.broker_epoch }
+        }
+        Err(_) => LifecycleResponse::Nothing,
     }
 }
 
@@ -159,9 +163,9 @@ async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer:
         false => beat_there(peers, registration, heartbeat).await.unzip(),
     };
     let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
-        return HeartbeatResult { answer: LifeAnswer::Nothing, renews_lease: false, connection };
+        return HeartbeatResult { answer: LifecycleResponse::Nothing, renews_lease: false, connection };
     };
-    let answer = LifeAnswer::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
+    let answer = LifecycleResponse::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
     HeartbeatResult { answer, renews_lease: error_code.is_none() && is_caught_up && !is_fenced, connection }
 }
 

@@ -9,15 +9,15 @@ use metadata::{Image, Refusal};
 use partitions::error_codes::refusal_code;
 use partitions::partition::{IsrChangeQueue, Partition};
 use record::{BrokerId, PartitionIndex, Uuid};
-use replica::{Alteration, AlterationOutcome};
+use replica::{IsrAlteration, IsrAlterationOutcome};
 use wire::ErrorCode;
 use wire::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse, request};
 
 /// A partition with the change that its leader requests.
-pub type IsrChange = (Arc<Partition>, Alteration);
+pub type IsrChange = (Arc<Partition>, IsrAlteration);
 
 /// The results of a request by partition. One without a result must be requested again.
-pub type IsrChangeResults = HashMap<(Uuid, PartitionIndex), AlterationOutcome>;
+pub type IsrChangeResults = HashMap<(Uuid, PartitionIndex), IsrAlterationOutcome>;
 
 /// Returns the changes that the leaders of `partitions` want now. `image` is the newest cluster metadata, and `max_lag` is
 /// `replica.lag.time.max.ms`.
@@ -45,9 +45,9 @@ pub fn outcomes_of_reply(results: Vec<Result<AlteredPartition, Refusal>>, wanted
     let outcomes = wanted.iter().zip(results).map(|((partition, alteration), result)| {
         let outcome = match result {
             Ok(altered) if altered.leader_epoch == alteration.leader_epoch => {
-                AlterationOutcome::Accepted { isr: altered.isr, partition_epoch: altered.partition_epoch }
+                IsrAlterationOutcome::Accepted { isr: altered.isr, partition_epoch: altered.partition_epoch }
             }
-            Ok(_) => AlterationOutcome::Unknown,
+            Ok(_) => IsrAlterationOutcome::Unknown,
             Err(refusal) => failure(refusal_code(&refusal)),
         };
         ((partition.topic_id(), partition.index()), outcome)
@@ -61,24 +61,24 @@ pub fn settle(wanted: &[IsrChange], mut outcomes: IsrChangeResults, queue: &IsrC
     let mut is_done = true;
     for (partition, alteration) in wanted {
         let key = (partition.topic_id(), partition.index());
-        let outcome = outcomes.remove(&key).unwrap_or(AlterationOutcome::Retry);
+        let outcome = outcomes.remove(&key).unwrap_or(IsrAlterationOutcome::Retry);
         match outcome {
             // Another follower may wait to join.
-            AlterationOutcome::Accepted { .. } => {
+            IsrAlterationOutcome::Accepted { .. } => {
                 partition.altered(alteration, outcome);
                 queue.add(partition);
             }
-            AlterationOutcome::NotApplied | AlterationOutcome::Retry => {
+            IsrAlterationOutcome::NotApplied | IsrAlterationOutcome::Retry => {
                 partition.altered(alteration, outcome);
                 is_done = false;
             }
-            AlterationOutcome::Unknown => partition.altered(alteration, outcome),
+            IsrAlterationOutcome::Unknown => partition.altered(alteration, outcome),
         }
     }
     is_done
 }
 
-fn proposal(partition: &Partition, alteration: &Alteration) -> PartitionAlteration {
+fn proposal(partition: &Partition, alteration: &IsrAlteration) -> PartitionAlteration {
     PartitionAlteration {
         topic_id: partition.topic_id(),
         index: partition.index(),
@@ -120,7 +120,7 @@ pub fn outcomes_of_response(response: &AlterPartitionResponse<'_>, wanted: &[Isr
             let key = (topic.topic_id, PartitionIndex(partition.partition_index));
             let is_same_term = epochs.get(&key).is_some_and(|epoch| epoch.0 == partition.leader_epoch);
             let outcome = match partition.error_code {
-                ErrorCode::NONE if is_same_term => AlterationOutcome::Accepted {
+                ErrorCode::NONE if is_same_term => IsrAlterationOutcome::Accepted {
                     isr: partition.isr.iter().map(BrokerId).collect(),
                     partition_epoch: partition.partition_epoch,
                 },
@@ -133,13 +133,13 @@ pub fn outcomes_of_response(response: &AlterPartitionResponse<'_>, wanted: &[Isr
 }
 
 /// Returns the result for a partition that the controller has not changed as requested, or that has another leader epoch now.
-fn failure(error: ErrorCode) -> AlterationOutcome {
+fn failure(error: ErrorCode) -> IsrAlterationOutcome {
     match error {
         ErrorCode::INELIGIBLE_REPLICA | ErrorCode::INVALID_REQUEST | ErrorCode::OPERATION_NOT_ATTEMPTED => {
-            AlterationOutcome::NotApplied
+            IsrAlterationOutcome::NotApplied
         }
-        ErrorCode::NOT_CONTROLLER => AlterationOutcome::Retry,
+        ErrorCode::NOT_CONTROLLER => IsrAlterationOutcome::Retry,
         // The change may be committed nevertheless, so the leader must not take it for refused.
-        _ => AlterationOutcome::Unknown,
+        _ => IsrAlterationOutcome::Unknown,
     }
 }

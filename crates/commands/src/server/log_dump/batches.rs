@@ -3,7 +3,9 @@
 use std::io::{self, Read, Write};
 
 use client::Offset;
-use record::{Batch, BatchError, BatchHeader, Compression, HEADER_LEN, Limits, ProducerId, Record, RecordError};
+use record::{
+    Batch, BatchError, BatchHeader, Compression, DecompressionLimits, HEADER_LEN, ProducerId, Record, RecordError,
+};
 use serde_json::{Map, Value, json};
 
 use super::damage::FileDamage;
@@ -100,7 +102,7 @@ impl BatchCheck {
 }
 
 fn check_records(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<(), RecordError> {
-    batch.records(&Limits::any_ratio(), scratch)?.try_for_each(|record| record.map(|_| ()))
+    batch.records(&DecompressionLimits::any_ratio(), scratch)?.try_for_each(|record| record.map(|_| ()))
 }
 
 struct BatchPrinter {
@@ -147,7 +149,7 @@ impl BatchPrinter {
         if !self.records {
             return Ok(());
         }
-        for record in batch.records(&Limits::any_ratio(), &mut self.scratch).into_iter().flatten() {
+        for record in batch.records(&DecompressionLimits::any_ratio(), &mut self.scratch).into_iter().flatten() {
             match record {
                 Ok(record) => write_record(out, &record)?,
                 // The verdict has the damage.
@@ -166,7 +168,7 @@ impl BatchPrinter {
     ) -> io::Result<()> {
         let mut object = header_json(position, batch.header(), verdict);
         if self.records {
-            let records = batch.records(&Limits::any_ratio(), &mut self.scratch).into_iter().flatten();
+            let records = batch.records(&DecompressionLimits::any_ratio(), &mut self.scratch).into_iter().flatten();
             object["records"] = records.map_while(Result::ok).map(|record| record_json(&record)).collect();
         }
         writeln!(out, "{object}")

@@ -1,6 +1,6 @@
 //! Tests that topics get the settings in their own configs, and that wrong or unsupported values are refused.
 
-use record::Encoding;
+use record::CompressionSetting;
 
 use super::*;
 
@@ -65,7 +65,7 @@ fn compression_and_timestamp_type_are_read_from_the_topics_configs() {
     };
     let encoding = |pairs: &[(&'static str, &'static str)]| with(pairs).unwrap().encoding();
     assert_eq!((encoding(&[]), encoding(&[("compression.type", "producer")])), (None, None));
-    assert_eq!(encoding(&[("compression.type", "uncompressed")]), Some(Encoding::of(Compression::None)));
+    assert_eq!(encoding(&[("compression.type", "uncompressed")]), Some(CompressionSetting::of(Compression::None)));
     let levels = [("compression.gzip.level", "9"), ("compression.zstd.level", "-7"), ("compression.lz4.level", "17")];
     let leveled = |name| encoding(&[&[("compression.type", name)], &levels[..]].concat());
     for (name, compression, level) in [
@@ -74,7 +74,7 @@ fn compression_and_timestamp_type_are_read_from_the_topics_configs() {
         ("lz4", Compression::Lz4, None),
         ("zstd", Compression::Zstd, Some(-7)),
     ] {
-        assert_eq!(leveled(name), Some(Encoding { compression, level }));
+        assert_eq!(leveled(name), Some(CompressionSetting { compression, level }));
     }
     let append_time = with(&[("message.timestamp.type", "LogAppendTime")]).unwrap();
     assert_eq!(append_time.timestamp_type, TimestampType::LogAppendTime);

@@ -8,11 +8,11 @@ use metadata::Partition;
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, ReplicaAssignment, TopicDefaults};
 use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
 use metadata::records::FeatureRange;
-use quorum::{Change, Quorum, Start};
+use quorum::{MembershipChange, Quorum, StartMode};
 use record::{Offset, PartitionIndex, Uuid};
 
 use super::*;
-use crate::{Heartbeat, HeartbeatReply, Options, PROBE_INTERVAL, Ticket, UpkeepOptions};
+use crate::{Heartbeat, HeartbeatReply, Options, PROBE_INTERVAL, PartitionUpkeepOptions, RequestTicket};
 
 const STEP: Duration = Duration::from_millis(10);
 const VOTERS: [i32; 3] = [1, 2, 3];
@@ -26,7 +26,7 @@ struct Cluster {
     silent: BTreeSet<i32>,
     /// The nodes that answer probes, but whose controller does no work.
     stuck: BTreeSet<i32>,
-    in_transit: Vec<Message>,
+    in_transit: Vec<RaftMessage>,
     now: Now,
 }
 
@@ -38,8 +38,8 @@ impl Cluster {
         let mut cluster = Cluster { controllers, brokers: Vec::new(), silent, stuck, in_transit, now };
         for node in [2, 3] {
             let member = cluster.controllers[&node].quorum().member();
-            cluster.ask(Request::Members(Change::AddLearner(member.clone())));
-            cluster.ask(Request::Members(Change::AddVoter(member)));
+            cluster.ask(Request::Members(MembershipChange::AddLearner(member.clone())));
+            cluster.ask(Request::Members(MembershipChange::AddVoter(member)));
         }
         for id in 1..=count {
             let cluster_id = cluster.active().quorum().image().cluster_id();
@@ -62,8 +62,8 @@ impl Cluster {
 
     fn ask(&mut self, request: Request) -> Answer {
         self.step();
-        self.active().request(Ticket(1), request);
-        let answer = (0..500).find_map(|_| self.step().into_iter().find(|(ticket, _)| *ticket == Ticket(1)));
+        self.active().request(RequestTicket(1), request);
+        let answer = (0..500).find_map(|_| self.step().into_iter().find(|(ticket, _)| *ticket == RequestTicket(1)));
         answer.expect("the controller answers").1.unwrap()
     }
 
@@ -73,14 +73,14 @@ impl Cluster {
         Heartbeat { broker: BrokerId(id), epoch, applied, wants_fence: false, wants_shut_down: false }
     }
 
-    fn step(&mut self) -> Vec<(Ticket, Result<Answer, Refused>)> {
+    fn step(&mut self) -> Vec<(RequestTicket, Result<Answer, RequestError>)> {
         self.now.monotonic += STEP;
         let (now, is_due) = (self.now, |every: u128| self.now.monotonic.as_millis().is_multiple_of(every));
         let (probes, beats) = (is_due(PROBE_INTERVAL.as_millis()), is_due(500) && self.leader().is_some());
         for id in self.brokers.clone() {
             if beats && !self.silent.contains(&id) {
                 let heartbeat = self.heartbeat(id);
-                self.active().request(Ticket(0), Request::Heartbeat(heartbeat));
+                self.active().request(RequestTicket(0), Request::Heartbeat(heartbeat));
             }
         }
         let (arrived, mut answers) = (std::mem::take(&mut self.in_transit), Vec::new());
@@ -92,7 +92,8 @@ impl Cluster {
                 controller.receive(message.clone(), now).unwrap();
             }
             for target in controller.probe_targets().into_iter().filter(|_| probes) {
-                let probe = if self.silent.contains(&target.node.0) { Probe::Unanswered } else { Probe::Answered };
+                let probe =
+                    if self.silent.contains(&target.node.0) { ProbeResult::Unanswered } else { ProbeResult::Answered };
                 controller.probed(target.node, probe, now);
             }
             controller.pass_time(now);
@@ -122,7 +123,7 @@ impl Cluster {
     fn kill(&mut self, id: i32) {
         self.silent.insert(id);
         for (_, controller) in self.controllers.iter_mut().filter(|(node, _)| !self.silent.contains(node)) {
-            controller.probed(BrokerId(id), Probe::Refused, self.now);
+            controller.probed(BrokerId(id), ProbeResult::Refused, self.now);
         }
     }
 
@@ -166,10 +167,10 @@ impl Cluster {
 fn open(node: i32, suspects_silent: bool) -> Controller {
     let (disk, data) = (Disk::sim(SimDisk::new()), Path::new("/data"));
     disk.create_dir_all(data).unwrap();
-    let start = if node == 1 { Start::Bootstrap } else { Start::Join };
+    let start = if node == 1 { StartMode::Bootstrap } else { StartMode::Join };
     let options = quorum::Options { start, ..quorum::Options::new(BrokerId(node), Vec::new()) };
     let quorum = Quorum::open(&disk, &data.join("cluster-metadata"), &options, || Uuid([node as u8; 16])).unwrap();
-    let upkeep = UpkeepOptions { suspects_silent, returns_leaders: true, ..UpkeepOptions::default() };
+    let upkeep = PartitionUpkeepOptions { suspects_silent, returns_leaders: true, ..PartitionUpkeepOptions::default() };
     let options = Options { session_timeout: Duration::from_secs(9), upkeep, ..Options::default() };
     Controller::open(&disk, data, quorum, BrokerId(node), &options, Now::default()).unwrap()
 }
@@ -344,11 +345,11 @@ fn heartbeats_overtake_clients_and_a_decision_that_is_being_committed() {
     let (heartbeat, now) = (cluster.heartbeat(4), cluster.now);
     let active = cluster.active();
     let tickets = |effects: Effects| effects.answers.iter().map(|(ticket, _)| ticket.0).collect::<Vec<_>>();
-    active.request(Ticket(1), creation(&[&[1]], true));
-    active.request(Ticket(2), creation(&[&[1]], false));
-    active.request(Ticket(3), Request::Heartbeat(heartbeat.clone()));
+    active.request(RequestTicket(1), creation(&[&[1]], true));
+    active.request(RequestTicket(2), creation(&[&[1]], false));
+    active.request(RequestTicket(3), Request::Heartbeat(heartbeat.clone()));
     assert_eq!(tickets(active.work_briefly(now, 0).unwrap()), [3]);
     assert_eq!(tickets(active.work(now).unwrap()), [1]);
-    active.request(Ticket(4), Request::Heartbeat(heartbeat));
+    active.request(RequestTicket(4), Request::Heartbeat(heartbeat));
     assert_eq!(tickets(active.work(now).unwrap()), [4]);
 }

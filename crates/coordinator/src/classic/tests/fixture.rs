@@ -14,7 +14,9 @@ use wire::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use crate::shard::Group;
-use crate::{Client, Event, LeaveResponse, Now, Record, Response, Settings, Shard, Step, Ticket};
+use crate::{
+    ClientIdentity, CoordinatorStep, GroupEvent, LeaveResponse, Now, Record, RequestTicket, Response, Settings, Shard,
+};
 
 /// The beginning of the UUID in all member ids of these tests, which ends with the member's number.
 const DIGITS: &str = "00000000-0000-0000-0000-00000000";
@@ -25,7 +27,7 @@ pub(super) struct Fixture {
     seconds: f64,
     ids: u16,
     /// The name of the client that sent each parked request.
-    waiting: BTreeMap<Ticket, String>,
+    waiting: BTreeMap<RequestTicket, String>,
     tickets: u64,
     responses: Vec<String>,
     pub(super) records: Vec<Record>,
@@ -197,10 +199,10 @@ impl Fixture {
         self
     }
 
-    pub(super) fn step<T>(&mut self, call: impl FnOnce(&mut Shard, &mut Step<'_>) -> T) -> T {
+    pub(super) fn step<T>(&mut self, call: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>) -> T) -> T {
         let wall = Timestamp((self.seconds * 1000.0) as i64);
         let now = Now { wall, monotonic: Duration::from_secs_f64(self.seconds) };
-        let mut step = Step::new(now, &self.image, Uuid((u128::from(self.ids) + 1).to_be_bytes()));
+        let mut step = CoordinatorStep::new(now, &self.image, Uuid((u128::from(self.ids) + 1).to_be_bytes()));
         let result = call(&mut self.shard, &mut step);
         let (records, responses) = step.into_effects();
         for (ticket, response) in responses {
@@ -219,10 +221,10 @@ impl Fixture {
         assert_eq!(known, group.record(&"g".into()).batch_bytes());
     }
 
-    fn ticket(&mut self, whose: &str) -> Ticket {
+    fn ticket(&mut self, whose: &str) -> RequestTicket {
         self.tickets += 1;
-        self.waiting.insert(Ticket(self.tickets), whose.to_owned());
-        Ticket(self.tickets)
+        self.waiting.insert(RequestTicket(self.tickets), whose.to_owned());
+        RequestTicket(self.tickets)
     }
 
     pub(super) fn join(&mut self, join: Join<'_>) -> &mut Fixture {
@@ -242,7 +244,7 @@ impl Fixture {
             reason: None,
         };
         let ticket = self.ticket(join.name);
-        let client = Client { id: join.name, host: "/127.0.0.1", may_describe: &|_| true };
+        let client = ClientIdentity { id: join.name, host: "/127.0.0.1", may_describe: &|_| true };
         self.step(|shard, step| shard.join_group(step, ticket, client, join.version, &request));
         self.ids += u16::from(join.id.is_empty());
         self
@@ -356,13 +358,13 @@ impl Fixture {
 
     /// Returns the names of the events in the group's history.
     pub(super) fn history(&self) -> Vec<&'static str> {
-        let name = |event: &Event| match event {
-            Event::Joined { .. } => "joined",
-            Event::Left { .. } => "left",
-            Event::RebalanceBegan { .. } => "rebalance",
-            Event::Generation { .. } => "generation",
-            Event::Assigned { .. } => "assigned",
-            Event::Fenced { .. } => "fenced",
+        let name = |event: &GroupEvent| match event {
+            GroupEvent::Joined { .. } => "joined",
+            GroupEvent::Left { .. } => "left",
+            GroupEvent::RebalanceBegan { .. } => "rebalance",
+            GroupEvent::Generation { .. } => "generation",
+            GroupEvent::Assigned { .. } => "assigned",
+            GroupEvent::Fenced { .. } => "fenced",
             _ => "other",
         };
         self.shard.history().of("g").map(|entry| name(&entry.event)).collect()

@@ -3,7 +3,7 @@
 use wire::ErrorCode;
 
 use super::fixture::{Fixture, known, long, new};
-use crate::{Departure, Event};
+use crate::{DepartureReason, GroupEvent};
 
 #[test]
 fn a_heartbeat_reports_errors_and_rebalances() {
@@ -40,9 +40,9 @@ fn an_expired_session_begins_a_rebalance() {
     fixture.at(16.0).is("PreparingRebalance").join(known("a", "a-1"));
     fixture.responses(&["a: a-1 in 2 with range under a-1: a-1="]);
     let left =
-        fixture.shard.history().of("g").find(|entry| matches!(entry.event, Event::Left { .. })).expect("one left");
-    let cause = Departure::SessionTimeout(std::time::Duration::from_secs(10));
-    assert_eq!(left.event, Event::Left { member: long("b-2").into(), cause });
+        fixture.shard.history().of("g").find(|entry| matches!(entry.event, GroupEvent::Left { .. })).expect("one left");
+    let cause = DepartureReason::SessionTimeout(std::time::Duration::from_secs(10));
+    assert_eq!(left.event, GroupEvent::Left { member: long("b-2").into(), cause });
 }
 
 #[test]

@@ -27,8 +27,8 @@ impl LargeGroup {
     /// that it wrote.
     fn heartbeat(&mut self, who: usize, request: &ConsumerGroupHeartbeatRequest<'_>) -> usize {
         let now = Now { wall: self.fixture.wall(), monotonic: self.fixture.now };
-        let mut step = Step::new(now, &self.fixture.image, Uuid([1; 16]));
-        let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+        let mut step = CoordinatorStep::new(now, &self.fixture.image, Uuid([1; 16]));
+        let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
         let response = self.fixture.shard.consumer_group_heartbeat(&mut step, client, 1, request);
         assert_eq!(response.error, ErrorCode::NONE, "{:?}", response.error_message);
         self.epochs[who] = response.member_epoch;
@@ -50,7 +50,7 @@ impl LargeGroup {
     fn assign(&mut self) -> usize {
         self.fixture.now += Duration::from_secs(2);
         let now = Now { wall: self.fixture.wall(), monotonic: self.fixture.now };
-        let mut step = Step::new(now, &self.fixture.image, Uuid([1; 16]));
+        let mut step = CoordinatorStep::new(now, &self.fixture.image, Uuid([1; 16]));
         tick(&mut self.fixture.shard, &mut step);
         step.into_effects().0.len()
     }
@@ -117,7 +117,7 @@ fn the_end_of_a_reconciliation_is_one_event() {
     assert!(at <= crate::group_history::ENTRIES_MAX);
     for name in &names {
         let reconciled =
-            fixture.events().iter().rev().take_while(|event| !matches!(event, Event::Epoch { .. })).count();
+            fixture.events().iter().rev().take_while(|event| !matches!(event, GroupEvent::Epoch { .. })).count();
         assert!(reconciled <= 2);
         let (epoch, has) = fixture.members()[name].clone();
         fixture.now += Duration::from_millis(10);
@@ -125,9 +125,9 @@ fn the_end_of_a_reconciliation_is_one_event() {
     }
     let epoch = fixture.group().epoch;
     let events = fixture.events();
-    let last: Vec<&Event> = events.iter().rev().take(3).collect();
-    assert!(matches!(last[2], Event::Epoch { cause: crate::RebalanceCause::Topics, .. }), "{last:?}");
-    assert!(matches!(last[1], Event::Assigned { .. }), "{last:?}");
+    let last: Vec<&GroupEvent> = events.iter().rev().take(3).collect();
+    assert!(matches!(last[2], GroupEvent::Epoch { cause: crate::RebalanceCause::Topics, .. }), "{last:?}");
+    assert!(matches!(last[1], GroupEvent::Assigned { .. }), "{last:?}");
     let reconciling = Duration::from_millis(2_990);
-    assert_eq!(last[0], &Event::Reconciled { epoch, members: 300, reconciling });
+    assert_eq!(last[0], &GroupEvent::Reconciled { epoch, members: 300, reconciling });
 }

@@ -10,7 +10,7 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::*;
 use crate::consumer_protocol::{self, Assignment, Subscription};
-use crate::{Departure, JoinResponse, LeaveResponse, MigrationPolicy, Response, SyncResponse, Ticket};
+use crate::{DepartureReason, JoinResponse, LeaveResponse, MigrationPolicy, RequestTicket, Response, SyncResponse};
 
 fn blob(topics: &[&str], has: &[(&str, &[i32])]) -> Vec<u8> {
     let owned = has
@@ -47,10 +47,10 @@ type GivenPartitions<'a> = &'a [(&'a str, &'a [i32])];
 impl Fixture {
     fn join_group(&mut self, version: i16, request: &JoinGroupRequest<'_>) -> Option<JoinResponse> {
         let hidden = self.hidden.clone();
-        let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|topic| !hidden.contains(&topic) };
-        self.step(|shard, step| shard.join_group(step, Ticket(1), client, version, request));
+        let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|topic| !hidden.contains(&topic) };
+        self.step(|shard, step| shard.join_group(step, RequestTicket(1), client, version, request));
         self.responses.iter().find_map(|(ticket, response)| match response {
-            Response::Join(response) if *ticket == Ticket(1) => Some(response.clone()),
+            Response::Join(response) if *ticket == RequestTicket(1) => Some(response.clone()),
             _ => None,
         })
     }
@@ -69,9 +69,9 @@ impl Fixture {
     }
 
     fn sync_group(&mut self, request: &SyncGroupRequest<'_>) -> SyncResponse {
-        self.step(|shard, step| shard.sync_group(step, Ticket(2), 5, request));
+        self.step(|shard, step| shard.sync_group(step, RequestTicket(2), 5, request));
         match &self.responses[..] {
-            [(Ticket(2), Response::Sync(response))] => response.clone(),
+            [(RequestTicket(2), Response::Sync(response))] => response.clone(),
             responses => panic!("{responses:?}"),
         }
     }
@@ -123,9 +123,9 @@ impl Fixture {
         let mut ids = Vec::new();
         let metadata = blob(&names, &[]);
         for (place, _) in members.iter().enumerate() {
-            let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+            let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
             fixture.step(|shard, step| {
-                shard.join_group(step, Ticket(10 + place as u64), client, 3, &joins("", None, &metadata))
+                shard.join_group(step, RequestTicket(10 + place as u64), client, 3, &joins("", None, &metadata))
             });
         }
         let mut leader = Arc::from("");
@@ -269,7 +269,8 @@ fn a_classic_member_that_does_not_rejoin_in_time_is_removed() {
         fixture.after(Duration::from_secs(5));
     }
     assert_eq!(fixture.classic_heartbeat("k1", generation), ErrorCode::UNKNOWN_MEMBER_ID);
-    let left = Event::Left { member: "k1".into(), cause: Departure::RebalanceTimeout(Duration::from_secs(30)) };
+    let left =
+        GroupEvent::Left { member: "k1".into(), cause: DepartureReason::RebalanceTimeout(Duration::from_secs(30)) };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
 }
 
@@ -283,7 +284,7 @@ fn a_classic_member_that_does_not_sync_in_time_is_removed() {
         assert_eq!(fixture.classic_heartbeat("k1", generation), ErrorCode::NONE);
         fixture.after(Duration::from_secs(5));
     }
-    let left = Event::Left { member: "k1".into(), cause: Departure::SyncTimeout(Duration::from_secs(30)) };
+    let left = GroupEvent::Left { member: "k1".into(), cause: DepartureReason::SyncTimeout(Duration::from_secs(30)) };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
 }
 
@@ -355,7 +356,11 @@ fn members_of_both_protocols_leave_by_leave_group() {
         response.members.iter().map(|member| (&*member.member_id, member.instance_id.as_deref())).collect();
     assert_eq!(named, [("k1", None), ("k1", None), ("x", None), ("", Some("i")), ("x", Some("j"))]);
     assert_eq!((fixture.ids(), fixture.describe().epoch), (vec!["m0".to_owned()], epoch + 1));
-    assert!(fixture.events().contains(&Event::Left { member: "m1".into(), cause: Departure::Removed("done".into()) }));
+    assert!(
+        fixture
+            .events()
+            .contains(&GroupEvent::Left { member: "m1".into(), cause: DepartureReason::Removed("done".into()) })
+    );
     fixture.assert_replays();
 }
 
@@ -377,7 +382,7 @@ fn a_classic_group_with_members_becomes_a_consumer_group_and_back() {
     assert_eq!(fixture.classic_state(), "Stable");
     let (epoch, assignment) = fixture.accepted(&join("m", &["a"]));
     assert_eq!((epoch, assignment), (2, Some(parts(&[]))));
-    assert!(fixture.events().contains(&Event::Converted { to: "consumer" }));
+    assert!(fixture.events().contains(&GroupEvent::Converted { to: "consumer" }));
     assert!(matches!(fixture.written[0], Record::GroupMetadata { value: None, .. }));
     let classic: Vec<String> = fixture.ids().into_iter().filter(|id| id != "m").collect();
     assert_eq!(classic.len(), 2);
@@ -388,7 +393,7 @@ fn a_classic_group_with_members_becomes_a_consumer_group_and_back() {
     // The last member with the consumer protocol leaves.
     assert_eq!(fixture.accepted(&heartbeat_of("m", -1)), (-1, None));
     assert_eq!(fixture.classic_state(), "PreparingRebalance");
-    assert!(fixture.events().contains(&Event::Converted { to: "classic" }));
+    assert!(fixture.events().contains(&GroupEvent::Converted { to: "classic" }));
     let last = fixture.written.last().unwrap();
     let Record::GroupMetadata { value: Some(written), .. } = last else { panic!("{last:?}") };
     assert_eq!((written.members.len(), &*written.protocol_type, written.generation), (2, "consumer", 2));
@@ -467,9 +472,9 @@ fn the_member_that_converts_the_group_gets_its_new_topics() {
 #[test]
 fn a_classic_group_of_another_protocol_type_cannot_become_a_consumer_group() {
     let mut fixture = Fixture::new(&[("a", 2)]);
-    let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+    let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
     let request = JoinGroupRequest { protocol_type: "connect", ..joins("", None, &[1, 2, 3]) };
-    fixture.step(|shard, step| shard.join_group(step, Ticket(1), client, 3, &request));
+    fixture.step(|shard, step| shard.join_group(step, RequestTicket(1), client, 3, &request));
     let text = "Cannot upgrade classic group g to consumer group because the group does not use the consumer embedded protocol.";
     assert_eq!(fixture.refused(&join("m", &["a"])), (ErrorCode::GROUP_ID_NOT_FOUND, text.into()));
     assert_eq!(
@@ -483,8 +488,8 @@ fn a_classic_group_of_another_protocol_type_cannot_become_a_consumer_group() {
 #[test]
 fn a_classic_group_with_an_invalid_subscription_is_not_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);
-    let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
-    fixture.step(|shard, step| shard.join_group(step, Ticket(1), client, 3, &joins("", None, &[0, 1, 0xff])));
+    let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+    fixture.step(|shard, step| shard.join_group(step, RequestTicket(1), client, 3, &joins("", None, &[0, 1, 0xff])));
     let text = "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.";
     assert_eq!(fixture.refused(&join("m", &["a"])), (ErrorCode::GROUP_ID_NOT_FOUND, text.into()));
 }
@@ -492,12 +497,12 @@ fn a_classic_group_with_an_invalid_subscription_is_not_converted() {
 #[test]
 fn a_parked_join_is_refused_when_the_group_is_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);
-    let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+    let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
     let metadata = blob(&["a"], &[]);
-    fixture.step(|shard, step| shard.join_group(step, Ticket(5), client, 3, &joins("", None, &metadata)));
+    fixture.step(|shard, step| shard.join_group(step, RequestTicket(5), client, 3, &joins("", None, &metadata)));
     assert_eq!(fixture.responses, []);
     fixture.heartbeat(&join("m", &["a"]));
-    let Some((Ticket(5), Response::Join(response))) = fixture.responses.first() else {
+    let Some((RequestTicket(5), Response::Join(response))) = fixture.responses.first() else {
         panic!("{:?}", fixture.responses)
     };
     assert_eq!(response.error, ErrorCode::REBALANCE_IN_PROGRESS);
@@ -609,11 +614,11 @@ fn thousands_of_members_leave_at_once() {
     let ids: Vec<String> = (0..5_000).map(|number| format!("m{number}")).collect();
     for (number, id) in ids.iter().enumerate() {
         fixture.log.clear();
-        let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+        let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
         let request = join(id, &["a"]);
         let image = fixture.image.clone();
         let now = Now { wall: fixture.wall(), monotonic: fixture.now };
-        let mut step = Step::new(now, &image, Uuid((number as u128).to_be_bytes()));
+        let mut step = CoordinatorStep::new(now, &image, Uuid((number as u128).to_be_bytes()));
         fixture.shard.consumer_group_heartbeat(&mut step, client, 1, &request);
     }
     let names: Vec<(&str, Option<&str>)> = ids.iter().chain(&ids).map(|id| (id.as_str(), None)).collect();

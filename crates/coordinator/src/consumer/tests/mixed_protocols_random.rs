@@ -7,7 +7,7 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::*;
 use crate::consumer_protocol::{self, Assignment, Subscription};
-use crate::{JoinResponse, Response, Ticket};
+use crate::{JoinResponse, RequestTicket, Response};
 
 struct Random(u64);
 
@@ -30,7 +30,7 @@ enum Phase {
 #[derive(Debug)]
 struct ClassicConsumer {
     id: String,
-    ticket: Ticket,
+    ticket: RequestTicket,
     phase: Phase,
     generation: i32,
     leads: Vec<Arc<str>>,
@@ -56,7 +56,7 @@ impl Simulation {
         match self.random.below(16) {
             0 if classic < 4 => self.classic.push(ClassicConsumer {
                 id: String::new(),
-                ticket: Ticket(self.born * 10),
+                ticket: RequestTicket(self.born * 10),
                 phase: Phase::Out,
                 generation: -1,
                 leads: Vec::new(),
@@ -166,7 +166,7 @@ impl Simulation {
             protocols: vec![JoinGroupRequestProtocol { name: "cooperative-sticky", metadata: &metadata }].into(),
             reason: None,
         };
-        let client = Client { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
+        let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
         self.fixture.step(|shard, step| shard.join_group(step, ticket, client, 3, &request));
         self.hear();
     }
@@ -258,7 +258,7 @@ impl Simulation {
         }
     }
 
-    fn events(&self) -> Vec<Event> {
+    fn events(&self) -> Vec<GroupEvent> {
         self.fixture.events().into_iter().rev().take(20).collect()
     }
 }
@@ -276,8 +276,8 @@ fn members_of_both_protocols_finally_own_each_partition_once() {
         simulation.come_to_rest();
         simulation.fixture.assert_replays();
         let events = simulation.fixture.events();
-        up += events.iter().filter(|event| **event == Event::Converted { to: "consumer" }).count();
-        down += events.iter().filter(|event| **event == Event::Converted { to: "classic" }).count();
+        up += events.iter().filter(|event| **event == GroupEvent::Converted { to: "consumer" }).count();
+        down += events.iter().filter(|event| **event == GroupEvent::Converted { to: "classic" }).count();
     }
     assert!(up > 100 && down > 100, "{up} groups changed to the consumer protocol, {down} from it");
 }

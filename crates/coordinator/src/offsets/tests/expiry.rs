@@ -3,7 +3,7 @@
 use record::{ProducerId, TransactionResult};
 
 use super::*;
-use crate::PartitionState as _;
+use crate::CoordinatorStateMachine as _;
 
 /// The time between two scans for expired offsets, in seconds.
 const LOOK: u64 = 10 * 60;

@@ -18,7 +18,7 @@ pub struct ElectLeaders {
     /// The permitted candidates of the elections: only preferred leaders, or any replica.
     pub election_type: ElectionType,
     /// The partitions to elect leaders for; `None` for all partitions.
-    pub partitions: Option<Vec<Election>>,
+    pub partitions: Option<Vec<ElectionTarget>>,
     /// The logs of the replicas of partitions without a leader, for unclean elections. The controller fills this in.
     pub logs: ReplicaLogs,
 }
@@ -34,7 +34,7 @@ pub enum ElectionType {
 
 /// A partition to elect a leader for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Election {
+pub struct ElectionTarget {
     /// The name of the topic that the partition belongs to.
     pub topic: Arc<str>,
     /// The number of the partition in its topic, from 0.
@@ -45,7 +45,7 @@ pub struct Election {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ElectionOutcome {
     /// The partition whose leader was to be elected.
-    pub election: Election,
+    pub election: ElectionTarget,
     /// Success, or the reason why no leader was elected.
     pub result: Result<(), Refusal>,
 }
@@ -54,14 +54,14 @@ pub struct ElectionOutcome {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BalanceLeaders {
     /// The partitions whose leaders the controller elects.
-    pub imbalance: Imbalance,
+    pub imbalance: ElectionReason,
     /// The maximum number of elections, which limits the size of the batch in the metadata log.
     pub elections_max: usize,
 }
 
 /// The reason why a partition needs an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Imbalance {
+pub enum ElectionReason {
     /// The partition has no leader, although a replica may lead now. That happens when `unclean.leader.election.enable` changes.
     NoLeader,
     /// The partition has another leader than the first replica of its assignment.
@@ -77,7 +77,7 @@ pub(crate) fn decide(
 ) -> Decision<Vec<ElectionOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
     let mut records = Vec::new();
-    let mut hold = |election: Election| {
+    let mut hold = |election: ElectionTarget| {
         let elected = find(image, &election).and_then(|known| elect(&rules, known, intent));
         ElectionOutcome { election, result: elected.map(|record| records.push(record)) }
     };
@@ -85,7 +85,7 @@ pub(crate) fn decide(
         Some(elections) => elections.iter().cloned().map(hold).collect(),
         None => {
             let election =
-                |known: PartitionRef<'_>| Election { topic: Arc::clone(&known.topic.name), index: known.index };
+                |known: PartitionRef<'_>| ElectionTarget { topic: Arc::clone(&known.topic.name), index: known.index };
             let all = partitions(image).map(election).map(&mut hold);
             all.filter(|outcome| outcome.result != Err(Refusal::ElectionNotNeeded)).collect()
         }
@@ -93,8 +93,8 @@ pub(crate) fn decide(
     Decision { records, reply }
 }
 
-fn find<'a>(image: &'a Image, election: &Election) -> Result<PartitionRef<'a>, Refusal> {
-    let Election { topic: name, index } = election;
+fn find<'a>(image: &'a Image, election: &ElectionTarget) -> Result<PartitionRef<'a>, Refusal> {
+    let ElectionTarget { topic: name, index } = election;
     // A request may contain the same long name many times. The messages contain at most as many bytes as a valid name has.
     let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
     let topic =
@@ -130,12 +130,12 @@ fn elect(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, intent: &Ele
 pub(crate) fn balance(image: &Image, defaults: &ReplicaDefaults, intent: &BalanceLeaders) -> Decision<bool> {
     let rules = PartitionChangeRules::new(image, defaults);
     let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
-        Imbalance::NoLeader => known.partition.leader.is_none(),
-        Imbalance::OtherLeader => known.partition.leader.is_some() && !has_preferred_leader(*known),
+        ElectionReason::NoLeader => known.partition.leader.is_none(),
+        ElectionReason::OtherLeader => known.partition.leader.is_some() && !has_preferred_leader(*known),
     };
     let elected = partitions(image).filter(needs_leader).filter_map(|known| {
         let wanted = TargetPartitionState {
-            prefers_first: intent.imbalance == Imbalance::OtherLeader,
+            prefers_first: intent.imbalance == ElectionReason::OtherLeader,
             ..TargetPartitionState::present(known.partition)
         };
         rules.change(known, wanted).filter(|record| record.leader.0 >= 0)
@@ -221,7 +221,7 @@ fn serves(known: &PartitionRef<'_>, broker: BrokerId) -> bool {
 
 /// Returns the partitions for which `records` declare replicas to be in sync that may lack committed records: unclean elections, and
 /// cancelled reassignments whose old replicas are out of sync. The records were decided from `image`.
-pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl Iterator<Item = Election> + 'a {
+pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl Iterator<Item = ElectionTarget> + 'a {
     records.iter().filter_map(|record| {
         let Record::PartitionChange(change) = record else { return None };
         let topic = image.topic_by_id(change.topic_id)?;
@@ -229,7 +229,7 @@ pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl It
         let recovers = partition.after(change).leader_recovery_state() == 1;
         let may_lack_records = |id: &BrokerId| !partition.isr.contains(id) && !partition.elr().contains(id);
         let is_unclean = recovers && change.isr.as_ref()?.iter().any(may_lack_records);
-        is_unclean.then(|| Election { topic: Arc::clone(&topic.name), index: change.partition_id })
+        is_unclean.then(|| ElectionTarget { topic: Arc::clone(&topic.name), index: change.partition_id })
     })
 }
 

@@ -18,14 +18,14 @@ const NO_REGISTRATION: i64 = i64::MIN;
 
 /// A decision of the controller to let other replicas take over from brokers that have probably failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplaceSuspects {
+pub struct ReplaceSuspectedBrokers {
     /// The brokers that have probably failed.
     pub suspects: Vec<BrokerId>,
 }
 
 /// Takes the suspects out of the in-sync replicas of each partition that has another replica in sync, and elects such a
 /// replica where a suspect leads. Returns the number of changed partitions.
-pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &ReplaceSuspects) -> Decision<usize> {
+pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &ReplaceSuspectedBrokers) -> Decision<usize> {
     let rules = PartitionChangeRules::new(image, defaults);
     let changes = partitions(image).filter_map(|known| without_suspects(&rules, known, &intent.suspects));
     let records: Vec<Record> = changes.map(Record::from).collect();
@@ -95,7 +95,7 @@ mod tests {
         ] {
             let mut image = with_elr(&brokers(&[1, 2, 3], &[4]));
             add_described(&mut image, &[before]);
-            let decision = decide(&image, &DEFAULTS, &ReplaceSuspects { suspects: ids(suspects) });
+            let decision = decide(&image, &DEFAULTS, &ReplaceSuspectedBrokers { suspects: ids(suspects) });
             let image = if decision.records.is_empty() { image } else { committed(&image, &decision) };
             let partition = image.topic("t").unwrap().partition(PartitionIndex(0)).unwrap();
             assert_eq!(described(partition), expected, "{before}, suspects {suspects:?}");

@@ -14,14 +14,14 @@ use crate::{Image, Record, Refusal, Topic};
 #[derive(Debug, Clone)]
 pub struct CreatePartitions {
     /// The topics to add partitions to, with their new numbers of partitions.
-    pub topics: Vec<MorePartitions>,
+    pub topics: Vec<PartitionIncrease>,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
 }
 
 /// A topic that is to get more partitions, with their total number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MorePartitions {
+pub struct PartitionIncrease {
     /// The name of the topic.
     pub name: String,
     /// The total number of partitions that the topic shall have, the existing ones included.
@@ -66,7 +66,7 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
 
 /// Refuses a request that would add more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is created.
 fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> {
-    let more = |wanted: &MorePartitions| {
+    let more = |wanted: &PartitionIncrease| {
         let there = image.topic(&wanted.name).map_or(0, |topic| topic.partitions.len());
         usize::try_from(wanted.count).unwrap_or(0).saturating_sub(there)
     };
@@ -80,7 +80,11 @@ fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> 
 }
 
 /// Returns the records that create the new partitions of a topic.
-fn enlarge(image: &Image, placement: &mut ReplicaPlacer<'_>, wanted: &MorePartitions) -> Result<Vec<Record>, Refusal> {
+fn enlarge(
+    image: &Image,
+    placement: &mut ReplicaPlacer<'_>,
+    wanted: &PartitionIncrease,
+) -> Result<Vec<Record>, Refusal> {
     let topic = image.topic(&wanted.name).ok_or_else(|| Refusal::UnknownTopic(wanted.name.clone()))?;
     let there = topic.partitions.len();
     let count = check_count(wanted, there)?;
@@ -97,7 +101,7 @@ fn enlarge(image: &Image, placement: &mut ReplicaPlacer<'_>, wanted: &MorePartit
     Ok(indexes.map(PartitionIndex).zip(new).map(|(index, assigned)| assigned.record(topic.id, index)).collect())
 }
 
-fn check_count(wanted: &MorePartitions, there: usize) -> Result<usize, Refusal> {
+fn check_count(wanted: &PartitionIncrease, there: usize) -> Result<usize, Refusal> {
     let text = match usize::try_from(wanted.count) {
         Ok(count) if count > there => return Ok(count),
         Ok(count) if count == there => format!("Topic already has {there} partition(s)."),

@@ -24,7 +24,7 @@ use crate::{Image, MAX_TOPIC_NAME_LEN, Partition, Record, Refusal};
 
 /// A request to move replicas of partitions to other brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reassign {
+pub struct ReassignReplicas {
     /// The partitions with the brokers that shall have their replicas.
     pub partitions: Vec<Reassignment>,
     /// `true` if a partition may get another number of replicas (KIP-860).
@@ -56,7 +56,7 @@ pub struct ReassignmentOutcome {
 pub(crate) fn decide(
     image: &Image,
     defaults: &ReplicaDefaults,
-    intent: &Reassign,
+    intent: &ReassignReplicas,
 ) -> Decision<Vec<ReassignmentOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());

@@ -2,7 +2,7 @@ use tokio::net::TcpListener;
 use wire::messages::metadata::{MetadataRequest, MetadataResponse};
 
 use super::*;
-use crate::outgoing::Protection;
+use crate::outgoing::ClientSecurity;
 
 mod tls_handshakes;
 
@@ -14,7 +14,7 @@ fn options() -> ConnectOptions {
         connect_timeout: Duration::from_secs(10),
         request_timeout: Duration::from_secs(30),
         max_response_bytes: 256 << 20,
-        protection: Protection::default(),
+        protection: ClientSecurity::default(),
     }
 }
 

@@ -12,7 +12,7 @@ use storage::{Log, LogDir};
 use wire::messages::fetch::FetchPartition;
 
 use super::*;
-use crate::fetch::requester::{FollowerBroker, LeaderSide};
+use crate::fetch::requester::{FollowerBroker, LeaderFetchContext};
 use crate::partition::FlushQueue;
 use crate::partition::testing::{THIS, assignment, fetched, follow, lead_elsewhere, led_alone};
 use crate::view::{HostedPartition, HostedTopic};
@@ -33,8 +33,8 @@ fn partition() -> Arc<Partition> {
     led_alone(0, topic, log, flush_queue)
 }
 
-fn consumer() -> FetchClient {
-    FetchClient::Consumer {
+fn consumer() -> FetchRequester {
+    FetchRequester::Consumer {
         nearer: Box::default(),
         read_committed: false,
         authorization: ClientAuthorization::default(),
@@ -58,10 +58,10 @@ fn open(
     view: &View,
     partition: &Arc<Partition>,
     request: PartitionRequest,
-    sender: &FetchClient,
+    sender: &FetchRequester,
     between: impl FnOnce(),
 ) -> SessionPartitions {
-    let options = AttemptOptions {
+    let options = ReadAttemptOptions {
         sender,
         is_first: true,
         position: None,
@@ -110,7 +110,7 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
     builder.append(Timestamp(1), None, Some(b"value"), &[]);
     let bytes = builder.build();
     let batch = record::validate(&bytes, &partition.rules(Timestamp(1))).unwrap();
-    partition.append(&[batch], Timestamp(1), &mut storage::Outcomes::new()).unwrap();
+    partition.append(&[batch], Timestamp(1), &mut storage::AppendOutcomes::new()).unwrap();
 
     let requested = FetchPartition {
         current_leader_epoch: 1,
@@ -121,8 +121,8 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
         ..Default::default()
     };
     let request = PartitionRequest::new(&requested, 18, true);
-    let leader = LeaderSide { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
-    let sender = FetchClient::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
+    let leader = LeaderFetchContext { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
+    let sender = FetchRequester::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
     let mut session = open(&view, &partition, request, &sender, || {});
     let is_due = |session: &mut SessionPartitions| {
         let read = session.read(&view, &sender, &LIMITS, ReadMode::CachedOnly);
@@ -135,18 +135,18 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
 }
 
 /// Opens the session of the follower on broker 2 with an empty partition, which this node leads in epoch 1.
-fn idle_follower(view: &View, partition: &Arc<Partition>) -> (SessionPartitions, FetchClient) {
+fn idle_follower(view: &View, partition: &Arc<Partition>) -> (SessionPartitions, FetchRequester) {
     follow(partition, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), 1));
     let requested = FetchPartition { current_leader_epoch: 1, partition_max_bytes: 1000, ..Default::default() };
-    let leader = LeaderSide { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
-    let sender = FetchClient::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
+    let leader = LeaderFetchContext { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
+    let sender = FetchRequester::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
     let mut session = open(view, partition, PartitionRequest::new(&requested, 18, true), &sender, || {});
     respond(&mut session, view, &sender);
     assert!(session.queue.is_empty(), "an idle partition costs nothing");
     (session, sender)
 }
 
-fn respond(session: &mut SessionPartitions, view: &View, sender: &FetchClient) {
+fn respond(session: &mut SessionPartitions, view: &View, sender: &FetchRequester) {
     let read = session.read(view, sender, &LIMITS, ReadMode::CachedOnly);
     session.take_changes(read, sender);
 }

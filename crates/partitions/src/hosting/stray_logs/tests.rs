@@ -45,7 +45,7 @@ fn dirs() -> LogDirs {
 
 /// Creates the log `name` in the log directory with this index, and renames it as `kind` says: as a deleted log, an unfinished
 /// copy or a stray.
-fn leftover(dirs: &LogDirs, index: usize, name: &str, topic: Uuid, kind: LeftoverKind) -> (usize, Leftover) {
+fn leftover(dirs: &LogDirs, index: usize, name: &str, topic: Uuid, kind: LeftoverKind) -> (usize, LeftoverDir) {
     let dir = &dirs.all()[index];
     Log::create(dir, name, topic, LogConfig::default()).unwrap().close().unwrap();
     (index, dir.set_all_aside(&[name], kind).unwrap().remove(0))

@@ -4,7 +4,7 @@ use config::TopicConfig;
 use host::{Disk, Pool, SimDisk};
 use metadata::Image;
 use record::{BatchBuilder, Compression, Offset, Uuid};
-use storage::{Log, LogDir, Outcomes};
+use storage::{AppendOutcomes, Log, LogDir};
 
 use super::*;
 use crate::partition::FlushQueue;
@@ -28,7 +28,7 @@ fn unflushed(clock: &Clock) -> Arc<Partition> {
         builder.append(now, Some(b"key"), Some(b"value"), &[]);
         let bytes = builder.build();
         let batch = record::validate(&bytes, &partition.rules(now)).unwrap();
-        partition.append(&[batch], now, &mut Outcomes::new()).unwrap();
+        partition.append(&[batch], now, &mut AppendOutcomes::new()).unwrap();
     }
     partition
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use config::Intervals;
+use config::LogTaskIntervals;
 
 /// The interval at which the files of deleted logs are removed and the disk space is checked. It also bounds the delay that a
 /// suspended machine adds, because the monotonic clock stands still meanwhile.
@@ -47,7 +47,7 @@ const INTERVAL_MIN: Duration = Duration::from_millis(10);
 impl TaskSchedule {
     /// Creates the schedule of the periodic tasks, which begins at `now` on the monotonic clock. Retention and checkpoints begin
     /// after the initial delay, as in Apache Kafka.
-    pub fn new(intervals: &Intervals, now: Duration) -> TaskSchedule {
+    pub fn new(intervals: &LogTaskIntervals, now: Duration) -> TaskSchedule {
         let entry = |task, delay, every: Duration| ScheduledTask {
             task,
             every: every.max(INTERVAL_MIN),
@@ -93,7 +93,7 @@ mod tests {
     }
 
     /// Returns the seconds at which `task` runs until `until`, on a simulated clock that jumps from one due time to the next.
-    fn times_of(task: PeriodicTaskKind, intervals: &Intervals, until: Duration) -> Vec<u64> {
+    fn times_of(task: PeriodicTaskKind, intervals: &LogTaskIntervals, until: Duration) -> Vec<u64> {
         let mut schedule = TaskSchedule::new(intervals, Duration::ZERO);
         let mut times = Vec::new();
         while schedule.next_due() <= until {
@@ -106,7 +106,7 @@ mod tests {
 
     #[test]
     fn the_default_intervals_are_kafkas() {
-        let intervals = Intervals::default();
+        let intervals = LogTaskIntervals::default();
         let until = Duration::from_secs(700);
         assert_eq!(times_of(PeriodicTaskKind::Retention, &intervals, until), [30, 330, 630]);
         assert_eq!(times_of(PeriodicTaskKind::Checkpoints, &intervals, Duration::from_secs(200)), [30, 90, 150]);
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn run_now_restarts_the_interval_of_a_task() {
-        let mut schedule = TaskSchedule::new(&Intervals::default(), Duration::ZERO);
+        let mut schedule = TaskSchedule::new(&LogTaskIntervals::default(), Duration::ZERO);
         let now = Duration::from_secs(5);
         schedule.run_now(PeriodicTaskKind::Retention, now);
         assert!(take_all(&mut schedule, now).contains(&PeriodicTaskKind::Retention));
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn a_task_that_missed_many_runs_runs_once() {
-        let mut schedule = TaskSchedule::new(&Intervals::default(), Duration::ZERO);
+        let mut schedule = TaskSchedule::new(&LogTaskIntervals::default(), Duration::ZERO);
         let done = take_all(&mut schedule, Duration::from_secs(3600));
         assert_eq!(done.iter().filter(|task| **task == PeriodicTaskKind::Room).count(), 1);
     }
@@ -133,7 +133,8 @@ mod tests {
     #[test]
     fn a_task_with_an_interval_of_zero_is_not_due_again_at_once() {
         let none = Duration::ZERO;
-        let intervals = Intervals { recovery_checkpoint: none, start_checkpoint: none, ..Intervals::default() };
+        let intervals =
+            LogTaskIntervals { recovery_checkpoint: none, start_checkpoint: none, ..LogTaskIntervals::default() };
         let mut schedule = TaskSchedule::new(&intervals, Duration::ZERO);
         let now = Duration::from_secs(30);
         assert_eq!(

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 /// The time at which a task that several threads share is due next.
 #[derive(Debug, Default)]
-pub struct SharedTask {
+pub struct SharedTaskDeadline {
     /// The time at which the shared task is due next, in milliseconds of the monotonic clock.
     due_ms: AtomicU64,
 }
 
-impl SharedTask {
+impl SharedTaskDeadline {
     /// Returns whether the calling thread must do the shared task at `now`. If so, the task is due again for all threads after
     /// the time `pause`.
     pub fn claim(&self, now: Duration, pause: Duration) -> bool {
@@ -30,7 +30,7 @@ mod tests {
 
     #[test]
     fn one_thread_claims_the_task_until_the_pause_is_over() {
-        let (task, pause) = (SharedTask::default(), Duration::from_secs(15));
+        let (task, pause) = (SharedTaskDeadline::default(), Duration::from_secs(15));
         let claim = |seconds| task.claim(Duration::from_secs(seconds), pause);
         assert!(claim(30) && !claim(30) && !claim(44));
         assert!(claim(60) && !claim(61));

@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 
 /// A signal that wakes a thread for periodic work before its next task is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TasksSignal {
+pub enum PeriodicTasksSignal {
     /// The settings of topics have changed. The thread applies retention at once, because a new `retention.ms` must hold from now
     /// on.
     SettingsChanged,
@@ -13,7 +13,7 @@ pub enum TasksSignal {
 }
 
 /// Creates the channel for signals to one thread for periodic work. It holds one signal: a second
-/// [`TasksSignal::SettingsChanged`] has no further effect.
-pub fn signal_channel() -> (SyncSender<TasksSignal>, Receiver<TasksSignal>) {
+/// [`PeriodicTasksSignal::SettingsChanged`] has no further effect.
+pub fn signal_channel() -> (SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>) {
     mpsc::sync_channel(1)
 }

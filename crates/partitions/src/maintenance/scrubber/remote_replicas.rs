@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use wire::ErrorCode;
 use wire::messages::fetch::{self, FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 
-use crate::broker_connections::{BrokerConnections, BrokerRoute};
+use crate::broker_connections::{BrokerConnectOptions, BrokerConnections};
 use crate::fetch::READ_COMMITTED;
 use crate::maintenance::stop_signal::StopSignal;
 use crate::replica_fetcher::PartitionKey;
@@ -34,7 +34,7 @@ const STOP_CHECK: Duration = Duration::from_millis(50);
 
 impl RemoteReplicas<'_> {
     /// Prepares connections along `route`. Reads end when `stop` is set.
-    pub fn new<'a>(route: &BrokerRoute, stop: &'a StopSignal) -> io::Result<RemoteReplicas<'a>> {
+    pub fn new<'a>(route: &BrokerConnectOptions, stop: &'a StopSignal) -> io::Result<RemoteReplicas<'a>> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         Ok(RemoteReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
     }

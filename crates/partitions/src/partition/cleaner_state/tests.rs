@@ -2,8 +2,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use host::{Disk, SimDisk};
-use record::{BatchBuilder, Compression, LeaderEpoch, Offset, Rules, Uuid, validate};
-use storage::{Log, LogConfig, LogDir, Outcomes};
+use record::{BatchBuilder, Compression, LeaderEpoch, Offset, ProduceRules, Uuid, validate};
+use storage::{AppendOutcomes, Log, LogConfig, LogDir};
 
 use super::*;
 
@@ -20,8 +20,8 @@ fn log() -> Log {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.append(Timestamp(1), Some(b"key"), Some(&[7; 60]), &[]);
         let bytes = builder.build();
-        let batch = validate(&bytes, &Rules::lenient(Timestamp(1))).unwrap();
-        log.append(&[batch], LeaderEpoch(0), Timestamp(1), &mut Outcomes::new()).unwrap();
+        let batch = validate(&bytes, &ProduceRules::lenient(Timestamp(1))).unwrap();
+        log.append(&[batch], LeaderEpoch(0), Timestamp(1), &mut AppendOutcomes::new()).unwrap();
     }
     log
 }

@@ -2,9 +2,9 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use config::TopicConfig;
-use host::sim::{Failure, Fault, OpKind};
-use host::{Disk, Open, Pool, SimDisk};
-use storage::LastStop;
+use host::sim::{Fault, InjectedFailure, OpKind};
+use host::{Disk, OpenMode, Pool, SimDisk};
+use storage::LastShutdown;
 
 use super::*;
 use crate::partition::testing::{THIS, assignment, follow};
@@ -26,7 +26,7 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
     let (leader, follower) = (TestReplica::leading(&[1, 1, 3]), TestReplica::following(3));
     let from = |end, last_epoch| {
         let (end, last_epoch) = (Offset(end), LeaderEpoch(last_epoch));
-        Some(FetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
+        Some(NextMetadataFetch { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
     };
     assert_eq!(follower.fetch_from(), from(0, -1));
     let records = leader.records(Offset(0));
@@ -58,7 +58,7 @@ fn nothing_of_an_earlier_leader_gets_into_the_log() {
 fn a_repeated_response_adds_no_record_twice() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let (from, records) = (follower.fetch_from().unwrap(), leader.records(Offset(0)));
-    let append = |from: &FetchPosition| follower.append_copies(from, &records, bounds(&leader), NOW);
+    let append = |from: &NextMetadataFetch| follower.append_copies(from, &records, bounds(&leader), NOW);
     append(&from).unwrap();
     assert!(matches!(append(&from), Err(FollowerAppendError::OtherEnd { fetched: Offset(0), end: Offset(4) })));
     // A leader that sends other offsets than it was asked for.
@@ -100,7 +100,7 @@ fn a_full_disk_changes_nothing_and_the_copying_continues_later() {
     let leader = TestReplica::leading(&[1]);
     copy(&follower, &leader).unwrap();
     leader.append(3);
-    sim.inject(Fault::next(OpKind::Write, Failure::NoSpace));
+    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
     assert!(matches!(copy(&follower, &leader), Err(FollowerAppendError::Log(AppendError::StorageFull))));
     assert_eq!(follower.end(), Offset(2));
     copy(&follower, &leader).unwrap();
@@ -212,7 +212,8 @@ fn a_damaged_replica_is_copied_from_the_damage_on_once_nobody_relies_on_it() {
     copy(&follower, &leader).unwrap();
     drop(follower);
     let batch = leader.records(Offset(0)).len() / 3;
-    let file = Disk::sim(sim.clone()).open(Path::new("/data/t-0/00000000000000000000.log"), Open::ReadWrite).unwrap();
+    let file =
+        Disk::sim(sim.clone()).open(Path::new("/data/t-0/00000000000000000000.log"), OpenMode::ReadWrite).unwrap();
     file.write_all_at(&vec![0; batch], batch as u64).unwrap();
     let follower = TestReplica::reopened(&sim);
     for (isr, end) in [(&[THIS, OTHER][..], 6), (&[OTHER], 2)] {
@@ -233,7 +234,7 @@ fn has_previous(sim: &SimDisk) -> bool {
 
 #[test]
 fn records_that_may_be_committed_go_to_quarantine() {
-    use LastStop::{Clean, ProcessCrash};
+    use LastShutdown::{Clean, ProcessCrash};
     // The log ends at 6, and the follower knows that the records below 2 are committed.
     for (stops, to, is_kept) in [
         (&[][..], 2, false),

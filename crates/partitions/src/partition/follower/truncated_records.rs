@@ -10,9 +10,9 @@
 use std::path::PathBuf;
 
 use record::planted::{self, Bug};
-use record::{FinishedBatches, LeaderEpoch, Offset, Timestamp};
-use replica::{FreshCopy, has_gap};
-use storage::{AppendError, CompactionRules, Log, Previous};
+use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
+use replica::{CopyFromStart, has_gap};
+use storage::{AppendError, CompactionSettings, Log, PreviousSegments};
 
 use crate::partition::replication::FollowerState;
 
@@ -71,8 +71,8 @@ pub fn truncate(
 pub fn may_miss_deletions(
     log: &Log,
     copy: &mut FollowerState,
-    batches: &FinishedBatches<'_>,
-    (epoch, rules): (LeaderEpoch, &CompactionRules),
+    batches: &ReplicatedBatches<'_>,
+    (epoch, rules): (LeaderEpoch, &CompactionSettings),
     now: Timestamp,
 ) -> bool {
     if batches.is_empty() || planted::is(Bug::CompactionOutrunsReplicas) {
@@ -81,7 +81,7 @@ pub fn may_miss_deletions(
     let reader = log.reader();
     let end = reader.end().offset;
     copy.fresh = match end == reader.log_start_offset() {
-        true => Some(FreshCopy::new(epoch, now)),
+        true => Some(CopyFromStart::new(epoch, now)),
         false if copy.is_in_sync => None,
         false => copy.fresh.map(|fresh| fresh.advance(now)),
     };
@@ -106,10 +106,10 @@ pub fn settle(log: &mut Log, copy: &mut FollowerState, has_all: bool) -> Result<
         return Ok(RemovedFiles::default());
     }
     let previous = log.settle_previous(has_all)?;
-    copy.may_have_previous = previous == Previous::Needed;
+    copy.may_have_previous = previous == PreviousSegments::Needed;
     Ok(match previous {
-        Previous::Needed => RemovedFiles::default(),
-        Previous::Gone(files) => RemovedFiles::deleted(files),
-        Previous::Quarantined(dir) => RemovedFiles { quarantined: Some(dir), ..RemovedFiles::default() },
+        PreviousSegments::Needed => RemovedFiles::default(),
+        PreviousSegments::Gone(files) => RemovedFiles::deleted(files),
+        PreviousSegments::Quarantined(dir) => RemovedFiles { quarantined: Some(dir), ..RemovedFiles::default() },
     })
 }

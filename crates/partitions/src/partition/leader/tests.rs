@@ -9,7 +9,7 @@ use metadata::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metrics::Metrics;
 use net::wake::Wake;
 use record::{BatchBuilder, Compression, Timestamp, Uuid};
-use storage::{LastStop, Log, LogDir, Outcomes};
+use storage::{AppendOutcomes, LastShutdown, Log, LogDir};
 
 use super::*;
 use crate::partition::ack_point::AckPoint;
@@ -54,7 +54,7 @@ fn restarted(partition: &Partition) -> Arc<Partition> {
     let dir = Arc::clone(log.dir());
     log.close().unwrap();
     let topic = TopicConfig::default();
-    let log = Log::open(&dir, "t-0", topic.log_config(), LastStop::Clean).unwrap();
+    let log = Log::open(&dir, "t-0", topic.log_config(), LastShutdown::Clean).unwrap();
     without_role(topic, log, flush_queue())
 }
 
@@ -64,7 +64,7 @@ fn append(partition: &Arc<Partition>) -> AckPoint {
     builder.append(NOW, None, Some(b"value"), &[]);
     let bytes = builder.build();
     let batch = record::validate(&bytes, &partition.rules(NOW)).unwrap();
-    partition.append(&[batch], NOW, &mut Outcomes::new()).unwrap()
+    partition.append(&[batch], NOW, &mut AppendOutcomes::new()).unwrap()
 }
 
 fn high_watermark(partition: &Partition) -> i64 {
@@ -107,7 +107,7 @@ fn followers_are_woken_by_new_records_and_by_a_higher_high_watermark() {
     let counter = Arc::<CountingWaker>::default();
     let waker = Waker::from(Arc::clone(&counter));
     let register = |beyond| {
-        let waiters = partition.waiters(ReadEnd::LogEnd).expect("the partition has followers");
+        let waiters = partition.waiters(ReadUpperBound::LogEnd).expect("the partition has followers");
         waiters.register(Offset(beyond), Wake::of(&Context::from_waker(&waker)));
     };
     register(0);
@@ -166,10 +166,10 @@ fn a_new_leader_begins_with_the_high_watermark_that_it_knew() {
     let partition = restarted(&partition);
     follow(&partition, &assignment(&ALL, &ALL, Some(THIS), 2));
     assert_eq!((high_watermark(&partition), partition.reader().end().offset), (1, Offset(2)));
-    assert_eq!(partition.latest_offset(ReadEnd::HighWatermark), Err(ErrorCode::OFFSET_NOT_AVAILABLE));
-    assert_eq!(partition.latest_offset(ReadEnd::LogEnd), Ok(Offset(2)));
+    assert_eq!(partition.latest_offset(ReadUpperBound::HighWatermark), Err(ErrorCode::OFFSET_NOT_AVAILABLE));
+    assert_eq!(partition.latest_offset(ReadUpperBound::LogEnd), Ok(Offset(2)));
     all_fetched(&partition, 2, 2);
-    assert_eq!(partition.latest_offset(ReadEnd::HighWatermark), Ok(Offset(2)));
+    assert_eq!(partition.latest_offset(ReadUpperBound::HighWatermark), Ok(Offset(2)));
 }
 
 #[test]
@@ -214,7 +214,7 @@ fn a_partition_that_gets_its_first_followers_keeps_its_high_watermark() {
     let partition = alone(TopicConfig::default());
     assert_eq!(append(&partition).committed, None, "no other replica matters");
     follow(&partition, &assignment(&ALL, &[THIS], Some(THIS), 0));
-    assert_eq!(partition.latest_offset(ReadEnd::HighWatermark), Ok(Offset(1)));
+    assert_eq!(partition.latest_offset(ReadUpperBound::HighWatermark), Ok(Offset(1)));
 }
 
 #[test]

@@ -20,7 +20,7 @@ const NOW: Timestamp = Timestamp(1_000_000);
 fn partition() -> Arc<Partition> {
     let (partition, bytes) = (partition_after(|_| {}), two_records());
     partition
-        .append(&[record::validate(&bytes, &partition.rules(NOW)).unwrap()], NOW, &mut storage::Outcomes::new())
+        .append(&[record::validate(&bytes, &partition.rules(NOW)).unwrap()], NOW, &mut storage::AppendOutcomes::new())
         .unwrap();
     partition
 }
@@ -66,11 +66,11 @@ fn an_offset_has_the_epoch_of_its_record_and_the_log_end_has_the_leaders_epoch()
     let rules = empty.rules(NOW);
     let partition = partition_after(|log| {
         let batch = record::validate(&bytes, &rules).unwrap();
-        log.append(&[batch], LeaderEpoch(3), NOW, &mut storage::Outcomes::new()).unwrap();
+        log.append(&[batch], LeaderEpoch(3), NOW, &mut storage::AppendOutcomes::new()).unwrap();
     });
     assert_eq!([0, 1, 2].map(|offset| epoch_at(&partition, offset)), [3, 3, 5]);
     let batch = record::validate(&bytes, &rules).unwrap();
-    partition.append(&[batch], NOW, &mut storage::Outcomes::new()).unwrap();
+    partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap();
     assert_eq!([0, 1, 2, 3, 4].map(|offset| epoch_at(&partition, offset)), [3, 3, 5, 5, 5]);
 }
 

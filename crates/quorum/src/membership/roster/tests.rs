@@ -25,13 +25,20 @@ fn roster(text: &str) -> Roster {
         has_vacated: false,
         voters: members(parts[1]),
         learners: members(parts[2]),
-        standing: Standing { applied, stored: applied, voters_since, is_active, has_leader, ..Standing::default() },
+        standing: MemberSyncState {
+            applied,
+            stored: applied,
+            voters_since,
+            is_active,
+            has_leader,
+            ..MemberSyncState::default()
+        },
     }
 }
 
 #[test]
 fn the_side_that_went_back_in_time_gives_way() {
-    use Verdict::*;
+    use RosterVerdict::*;
     for (case, one, other, verdicts) in [
         ("in step", "1|1 2 3||9..20|leads", "2|1 2 3||9..19|follows", [Current, Current]),
         ("behind", "1|1 2 3||9..20|leads", "2|1|2 3|1..5", [Current, Current]),

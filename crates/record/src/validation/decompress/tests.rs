@@ -9,9 +9,9 @@ fn rules() -> ProduceRules {
     ProduceRules::lenient(Timestamp(2_000))
 }
 
-fn must_open(codec: Compression, rules: &ProduceRules, change: impl FnOnce(&mut BatchHeader)) -> bool {
+fn must_decompress(codec: Compression, rules: &ProduceRules, change: impl FnOnce(&mut BatchHeader)) -> bool {
     let bytes = with_header(&three_records(codec), change);
-    rules.must_open(validate(&bytes, rules).unwrap().header())
+    rules.must_decompress(validate(&bytes, rules).unwrap().header())
 }
 
 #[test]
@@ -22,7 +22,7 @@ fn only_batches_with_insufficient_headers_must_be_opened() {
     let bounded = ProduceRules { timestamp_before_max_ms: 10_000, ..rules() };
     let early = ProduceRules { timestamp_after_max_ms: -999, ..rules() };
     for codec in CODECS {
-        let decompresses = |rules: &ProduceRules| must_open(codec, rules, |_| {});
+        let decompresses = |rules: &ProduceRules| must_decompress(codec, rules, |_| {});
         assert!(!decompresses(&rules()), "the producer writes right headers");
         assert!(decompresses(&unknown) && decompresses(&keyed));
         assert!(!decompresses(&appended), "nobody reads the producer's times");
@@ -31,11 +31,11 @@ fn only_batches_with_insufficient_headers_must_be_opened() {
         assert!(!decompresses(&ProduceRules { encoding: Some(CompressionSetting::of(codec)), ..rules() }));
         assert!(decompresses(&ProduceRules { encoding: Some(CompressionSetting::of(Compression::None)), ..rules() }));
         for wrong in [-1, 0, 999] {
-            assert!(must_open(codec, &rules(), |header| header.max_timestamp = Timestamp(wrong)), "{wrong}");
+            assert!(must_decompress(codec, &rules(), |header| header.max_timestamp = Timestamp(wrong)), "{wrong}");
         }
     }
     for rules in [rules(), unknown, bounded] {
-        assert!(!must_open(Compression::None, &rules, |_| {}), "they were read already");
+        assert!(!must_decompress(Compression::None, &rules, |_| {}), "they were read already");
     }
 }
 

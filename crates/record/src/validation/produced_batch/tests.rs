@@ -4,7 +4,7 @@ use super::*;
 use crate::test_batches::{
     any_codec, any_records, build, three_records, validate_fully, with_body, with_crc, with_header,
 };
-use crate::{BatchBuilder, InvalidKind, LeaderEpoch, MalformedRecord};
+use crate::{BatchBuilder, InvalidBatchKind, LeaderEpoch, MalformedRecord};
 
 const RULES: ProduceRules = ProduceRules {
     max_message_bytes: 1 << 20,
@@ -335,21 +335,21 @@ fn kinds_are_kafkas_errors() {
     let index = 4;
     let (min, max, timestamp) = (Timestamp(0), Timestamp(0), Timestamp(0));
     for (invalid, kind) in [
-        (InvalidBatch::NoBatch, InvalidKind::InvalidRecord),
-        (InvalidBatch::OldMagic { magic: 1 }, InvalidKind::InvalidRecord),
-        (InvalidBatch::UnknownMagic { magic: 3 }, InvalidKind::CorruptMessage),
-        (InvalidBatch::BatchLength { batch_length: 1 }, InvalidKind::CorruptMessage),
-        (InvalidBatch::NoHeader { batch_length: 48 }, InvalidKind::CorruptMessage),
-        (InvalidBatch::AfterBatch, InvalidKind::CorruptMessage),
-        (InvalidBatch::Checksum { stored: 1, computed: 2 }, InvalidKind::CorruptMessage),
-        (InvalidBatch::MessageTooLarge { size: 2, max: 1 }, InvalidKind::MessageTooLarge),
-        (InvalidBatch::RecordListTooLarge { size: 2, max: 1 }, InvalidKind::RecordListTooLarge),
-        (InvalidBatch::UnknownCodec { id: 5 }, InvalidKind::InvalidRecord),
-        (InvalidBatch::LogAppendTime, InvalidKind::InvalidTimestamp),
-        (InvalidBatch::NoKey { index }, InvalidKind::InvalidRecord),
-        (InvalidBatch::RecordTimestamp { index, timestamp, min, max }, InvalidKind::InvalidTimestamp),
-        (InvalidBatch::Record { index, reason: MalformedRecord::Varint }, InvalidKind::InvalidRecord),
-        (InvalidBatch::OffsetDelta { index, offset_delta: 1 }, InvalidKind::InvalidRecord),
+        (InvalidBatch::NoBatch, InvalidBatchKind::InvalidRecord),
+        (InvalidBatch::OldMagic { magic: 1 }, InvalidBatchKind::InvalidRecord),
+        (InvalidBatch::UnknownMagic { magic: 3 }, InvalidBatchKind::CorruptMessage),
+        (InvalidBatch::BatchLength { batch_length: 1 }, InvalidBatchKind::CorruptMessage),
+        (InvalidBatch::NoHeader { batch_length: 48 }, InvalidBatchKind::CorruptMessage),
+        (InvalidBatch::AfterBatch, InvalidBatchKind::CorruptMessage),
+        (InvalidBatch::Checksum { stored: 1, computed: 2 }, InvalidBatchKind::CorruptMessage),
+        (InvalidBatch::MessageTooLarge { size: 2, max: 1 }, InvalidBatchKind::MessageTooLarge),
+        (InvalidBatch::RecordListTooLarge { size: 2, max: 1 }, InvalidBatchKind::RecordListTooLarge),
+        (InvalidBatch::UnknownCodec { id: 5 }, InvalidBatchKind::InvalidRecord),
+        (InvalidBatch::LogAppendTime, InvalidBatchKind::InvalidTimestamp),
+        (InvalidBatch::NoKey { index }, InvalidBatchKind::InvalidRecord),
+        (InvalidBatch::RecordTimestamp { index, timestamp, min, max }, InvalidBatchKind::InvalidTimestamp),
+        (InvalidBatch::Record { index, reason: MalformedRecord::Varint }, InvalidBatchKind::InvalidRecord),
+        (InvalidBatch::OffsetDelta { index, offset_delta: 1 }, InvalidBatchKind::InvalidRecord),
     ] {
         assert_eq!(invalid.kind(), kind, "{invalid}");
     }

@@ -5,7 +5,7 @@ use crate::batch::Batch;
 use crate::codec::CompressionSetting;
 use crate::test_batches::{any_codec, any_records, build, three_records, with_body, with_header};
 use crate::validate;
-use crate::{BatchError, InvalidKind, MalformedRecord, Timestamp, TimestampType};
+use crate::{BatchError, InvalidBatchKind, MalformedRecord, Timestamp, TimestampType};
 
 const MOST: usize = 1 << 24;
 
@@ -43,7 +43,7 @@ fn a_truncated_stream_is_a_corrupt_message() {
         let whole = three_records(codec);
         let broken = with_body(&whole, &whole[HEADER_LEN..whole.len() - 1]);
         let error = recompressed(&broken, &rules(Compression::None)).unwrap_err();
-        assert_eq!(error.kind(), InvalidKind::CorruptMessage, "{codec}: {error}");
+        assert_eq!(error.kind(), InvalidBatchKind::CorruptMessage, "{codec}: {error}");
     }
 }
 
@@ -54,7 +54,7 @@ fn a_bomb_is_an_invalid_record() {
         crate::compress(codec, &vec![0; 2 * MOST], &mut body);
         let bomb = with_body(&three_records(codec), &body);
         let error = recompressed(&bomb, &rules(Compression::None)).unwrap_err();
-        assert_eq!(error.kind(), InvalidKind::InvalidRecord, "{codec}: {error}");
+        assert_eq!(error.kind(), InvalidBatchKind::InvalidRecord, "{codec}: {error}");
     }
 }
 
@@ -136,13 +136,13 @@ fn decompressed_bytes_count_even_if_the_batch_is_rejected() {
     assert_eq!(cost(&packed, Compression::None), (len, None));
     let broken = with_body(&packed, &packed[HEADER_LEN..packed.len() - 1]);
     let (spent, error) = cost(&broken, Compression::None);
-    assert_eq!((spent >= len, error), (true, Some(InvalidKind::CorruptMessage)));
+    assert_eq!((spent >= len, error), (true, Some(InvalidBatchKind::CorruptMessage)));
     let mut body = Vec::new();
     crate::compress(Compression::Gzip, &vec![0; 2 * MOST], &mut body);
     let (_, error) = cost(&with_body(&packed, &body), Compression::None);
-    assert_eq!(error, Some(InvalidKind::InvalidRecord));
-    assert_eq!(cost(&packed, Compression::None), (0, Some(InvalidKind::InvalidRecord)), "nothing is left");
-    assert_eq!(cost(&plain, Compression::Gzip), (0, Some(InvalidKind::InvalidRecord)), "nothing is left");
+    assert_eq!(error, Some(InvalidBatchKind::InvalidRecord));
+    assert_eq!(cost(&packed, Compression::None), (0, Some(InvalidBatchKind::InvalidRecord)), "nothing is left");
+    assert_eq!(cost(&plain, Compression::Gzip), (0, Some(InvalidBatchKind::InvalidRecord)), "nothing is left");
 }
 
 #[test]

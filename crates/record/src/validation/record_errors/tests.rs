@@ -16,9 +16,9 @@ const RULES: ProduceRules = ProduceRules {
 
 const APPENDED: ProduceRules = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
 
-fn faults(records: &[u8], rules: &ProduceRules) -> Vec<RecordFault> {
+fn faults(records: &[u8], rules: &ProduceRules) -> Vec<InvalidRecordReport> {
     let invalid = validate_fully(records, rules).unwrap_err();
-    record_faults(records, rules, &invalid, &mut FaultBudget::default(), "t-0")
+    record_faults(records, rules, &invalid, &mut RecordErrorBudget::default(), "t-0")
 }
 
 fn indexes(records: &[u8]) -> Vec<i32> {
@@ -31,7 +31,7 @@ fn every_record_out_of_time_is_named() {
         let records = three_records(codec);
         assert_eq!(indexes(&records), [0], "{codec}: 1000 is too early, 1002 and 1001 are not");
         let invalid = validate_fully(&records, &RULES).unwrap_err();
-        let message = &record_faults(&records, &RULES, &invalid, &mut FaultBudget::default(), "t-0")[0].message;
+        let message = &record_faults(&records, &RULES, &invalid, &mut RecordErrorBudget::default(), "t-0")[0].message;
         let expected =
             "Timestamp 1000 of message with offset 0 is out of range. The timestamp should be within [1001, 1060]";
         assert_eq!(message, expected);
@@ -46,7 +46,7 @@ fn records_without_a_key_are_named_where_a_topic_is_compacted() {
     for codec in Compression::ALL {
         let records = three_records(codec);
         let message = "Compacted topic cannot accept message without key in topic partition t-0".to_owned();
-        assert_eq!(faults(&records, &rules), [RecordFault { index: 1, message }], "{codec}");
+        assert_eq!(faults(&records, &rules), [InvalidRecordReport { index: 1, message }], "{codec}");
         let early = ProduceRules { timestamp_before_max_ms: 9, ..rules.clone() };
         assert!(
             matches!(validate_fully(&records, &early), Err(InvalidBatch::RecordTimestamp { index: 0, .. })),
@@ -107,7 +107,7 @@ fn batches_of_one_request_share_the_budget() {
     (0..600).for_each(|_| _ = builder.append(Timestamp(1), None, None, &[]));
     let records = builder.build();
     let invalid = validate_fully(&records, &RULES).unwrap_err();
-    let mut budget = FaultBudget::default();
+    let mut budget = RecordErrorBudget::default();
     let mut faults = || record_faults(&records, &RULES, &invalid, &mut budget, "t-0").len();
     assert_eq!([faults(), faults(), faults()], [600, 400, 0]);
 }
@@ -118,7 +118,7 @@ fn the_budget_limits_decompression() {
     builder.append(Timestamp(1), None, Some(&[0; 400 << 10]), &[]);
     let records = builder.build();
     let invalid = validate_fully(&records, &RULES).unwrap_err();
-    let mut budget = FaultBudget::default();
+    let mut budget = RecordErrorBudget::default();
     let mut faults = || record_faults(&records, &RULES, &invalid, &mut budget, "t-0").len();
     assert_eq!([faults(), faults(), faults(), faults()], [1, 1, 0, 0]);
     assert_eq!(budget.decompressed_bytes, 0);

@@ -3,7 +3,7 @@
 use record::{BrokerId, LeaderEpoch};
 
 use super::safety_rules::SafetyRule;
-use crate::{AlterationOutcome, IsrAlteration, PartitionState};
+use crate::{IsrAlteration, IsrAlterationOutcome, PartitionState};
 
 /// The cluster metadata after one change.
 #[derive(Clone, Debug)]
@@ -86,7 +86,7 @@ impl Controller {
     }
 
     /// Decides on a request of the broker `from`.
-    pub(super) fn alter(&mut self, from: BrokerId, alteration: &IsrAlteration) -> AlterationOutcome {
+    pub(super) fn alter(&mut self, from: BrokerId, alteration: &IsrAlteration) -> IsrAlterationOutcome {
         let now = self.newest();
         let lacks = |rule| self.broken == Some(rule);
         let is_leader = now.leader == Some(from) && now.term.leader_epoch == alteration.leader_epoch;
@@ -99,14 +99,14 @@ impl Controller {
             false => lacks(SafetyRule::OnlyThePresentLeaderAlters),
         };
         if !is_current {
-            return AlterationOutcome::Unknown;
+            return IsrAlterationOutcome::Unknown;
         }
         let is_eligible = |(id, epoch): &(BrokerId, i64)| {
             (now.active(*id).is_some() || lacks(SafetyRule::FencedBrokersDoNotJoin))
                 && ([now.epoch_of(*id), -1].contains(epoch) || lacks(SafetyRule::RestartedBrokersDoNotJoin))
         };
         if !alteration.isr.iter().all(is_eligible) {
-            return AlterationOutcome::NotApplied;
+            return IsrAlterationOutcome::NotApplied;
         }
         let isr: Vec<BrokerId> = alteration.isr.iter().map(|(id, _)| *id).collect();
         let mut next = now.clone();
@@ -115,7 +115,7 @@ impl Controller {
         }
         next.term.isr.clone_from(&isr);
         self.publish(next);
-        AlterationOutcome::Accepted { isr, partition_epoch: self.newest().term.partition_epoch }
+        IsrAlterationOutcome::Accepted { isr, partition_epoch: self.newest().term.partition_epoch }
     }
 
     /// Removes a replica from the in-sync set. It remains eligible if the others were too few to commit anything without it.

@@ -7,7 +7,7 @@ use record::BrokerId;
 use super::controller::Controller;
 use super::replica::{Fetch, FetchResponse, ModelReplica, Record};
 use super::safety_rules::SafetyRule;
-use crate::{AlterationOutcome, IsrAlteration};
+use crate::{IsrAlteration, IsrAlterationOutcome};
 
 const MAX_LAG: Duration = Duration::from_secs(10);
 
@@ -16,7 +16,7 @@ enum Message {
     Fetch(Fetch),
     Fetched(BrokerId, FetchResponse),
     Alter { from: BrokerId, broker_epoch: i64, alteration: IsrAlteration },
-    Altered(BrokerId, IsrAlteration, AlterationOutcome),
+    Altered(BrokerId, IsrAlteration, IsrAlterationOutcome),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -205,8 +205,8 @@ impl Simulation {
                 if let Some(leader) = node.leader.as_mut().filter(|_| node.request.as_ref() == Some(&alteration)) {
                     node.request = None;
                     match outcome {
-                        AlterationOutcome::Unknown if is_broken => {
-                            leader.altered(&alteration, AlterationOutcome::NotApplied);
+                        IsrAlterationOutcome::Unknown if is_broken => {
+                            leader.altered(&alteration, IsrAlterationOutcome::NotApplied);
                         }
                         outcome => leader.altered(&alteration, outcome),
                     }
@@ -252,7 +252,7 @@ impl Simulation {
     fn give_up(&mut self, index: usize) {
         let node = &mut self.nodes[index];
         if let (Some(alteration), Some(leader)) = (node.request.take(), &mut node.leader) {
-            leader.altered(&alteration, AlterationOutcome::Retry);
+            leader.altered(&alteration, IsrAlterationOutcome::Retry);
         }
     }
 

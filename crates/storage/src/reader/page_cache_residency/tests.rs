@@ -55,7 +55,10 @@ fn evicted_pages_are_not_counted_as_cached() {
     let Some(all) = reader.residency().unwrap() else {
         testkit::cannot_run("the system doesn't report its page cache")
     };
-    assert_eq!(all, Residency { bytes: reader.size_bytes(), cached_bytes: reader.size_bytes(), hot_from: Offset(0) });
+    assert_eq!(
+        all,
+        PageCacheResidency { bytes: reader.size_bytes(), cached_bytes: reader.size_bytes(), hot_from: Offset(0) }
+    );
 
     if !fixture.cool(&segments[0], 0, None) {
         testkit::cannot_run("the filesystem keeps files in memory only");
@@ -80,7 +83,7 @@ fn evicted_pages_are_not_counted_as_cached() {
 
     fixture.segments().iter().for_each(|segment| assert!(fixture.cool(segment, 0, None)));
     let nothing = reader.residency().unwrap().unwrap();
-    assert_eq!(nothing, Residency { bytes: all.bytes, cached_bytes: 0, hot_from: end });
+    assert_eq!(nothing, PageCacheResidency { bytes: all.bytes, cached_bytes: 0, hot_from: end });
 }
 
 #[test]

@@ -12,7 +12,7 @@ use record::{Compression, Offset, Timestamp};
 use super::first_unexpired;
 use crate::retention::RetentionCutoff;
 use crate::tests::support::*;
-use crate::{LastStop, Log, LogConfig, LogReader};
+use crate::{LastShutdown, Log, LogConfig, LogReader};
 
 /// Returns the offset of the first record from `from` on that stays if all records with a timestamp before `cutoff` expire.
 /// Returns `upper` if none stays.
@@ -91,7 +91,7 @@ fn lookups_by_time_skip_damage() {
     let second = batch(Compression::Lz4, &[10, 20], 30).len() as u64;
     let file = Disk::sim(sim.clone()).open(&files(&sim, ".log")[0], OpenMode::ReadWrite).unwrap();
     file.write_all_at(&[0xFF; 40], second).unwrap();
-    let log = open(&sim, config, LastStop::PowerFailure);
+    let log = open(&sim, config, LastShutdown::PowerFailure);
     assert_eq!(log.damage().len(), 1);
     let (reader, end) = (log.reader(), Offset(8));
     let find = |time| reader.offset_for_timestamp(Timestamp(time), end).unwrap().map(|(offset, _)| offset.0);

@@ -4,7 +4,7 @@ use record::Compression;
 
 use super::*;
 use crate::tests::support::*;
-use crate::{LastStop, Log};
+use crate::{LastShutdown, Log};
 
 /// Appends batches with these timestamps and value sizes, each with a separate append. Returns the base offsets of the segments
 /// that hold them.
@@ -69,11 +69,11 @@ fn a_segment_is_rolled_when_either_index_is_full() {
 #[test]
 fn the_age_of_a_segment_survives_a_restart() {
     let config = LogConfig { segment_ms: 100, ..LogConfig::default() };
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let sim = SimDisk::new();
         let mut log = create(&sim, config.clone());
         append(&mut log, &[batch(Compression::None, &[50], 9)]);
-        if stop == LastStop::Clean {
+        if stop == LastShutdown::Clean {
             log.close().unwrap()
         } else {
             drop(log)
@@ -106,7 +106,7 @@ fn index_entries_that_find_no_room_fail_no_append() {
         assert_eq!(entries(&log), [(6, 6)]);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches, 0));
         log.close().unwrap();
-        let log = open(&sim, config.clone(), LastStop::Clean);
+        let log = open(&sim, config.clone(), LastShutdown::Clean);
         let largest = log.reader().max_timestamp(Offset(9)).unwrap();
         assert_eq!(largest, Some((Offset(8), Timestamp(8))));
     }
@@ -147,7 +147,7 @@ fn an_append_without_descriptors_changes_nothing() {
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &[batch(Compression::None, &[1], 9)]);
     log.close().unwrap();
-    let mut log = open(&sim, LogConfig::default(), LastStop::Clean);
+    let mut log = open(&sim, LogConfig::default(), LastShutdown::Clean);
     let before = sim.op_count();
     sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).times(2));
     let two = [sequenced(1, 0, 0, 1), sequenced(1, 0, 1, 1)];

@@ -12,7 +12,7 @@ use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Times
 use super::{MEMORY, RULES, begin_segment, compact, header, keyed, put, records, try_compact};
 use crate::tests::support::*;
 use crate::tests::transactions::{committed, end, verify_transaction};
-use crate::{CompactionError, CompactionMemory, CompactionRun, LastStop, Log, LogConfig, LogReader};
+use crate::{CompactionError, CompactionMemory, CompactionOptions, LastShutdown, Log, LogConfig, LogReader};
 
 #[derive(Clone, Copy, Debug)]
 enum Action {
@@ -130,8 +130,14 @@ fn compact_and_delete(log: &mut Log, now: Timestamp, start: Offset) {
         Ok(())
     };
     if part.dirty_bytes > 0 {
-        let ran =
-            compaction.run(&CompactionRun { part, rules: RULES, memory: MEMORY, now, secret: [3; 16], pace: &pace });
+        let ran = compaction.run(&CompactionOptions {
+            part,
+            rules: RULES,
+            memory: MEMORY,
+            now,
+            secret: [3; 16],
+            pace: &pace,
+        });
         assert!(matches!(ran, Ok(_) | Err(CompactionError::GivenUp)), "{ran:?}");
     }
 }
@@ -154,11 +160,11 @@ proptest! {
             model.run(&mut log, action);
             model.check(&log.reader())?;
         }
-        model.check(&open(&sim.fork_after_process_crash(), small(), LastStop::ProcessCrash).reader())?;
+        model.check(&open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).reader())?;
         log.flush().unwrap();
-        model.check(&open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure).reader())?;
+        model.check(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure).reader())?;
         log.close().unwrap();
-        model.check(&open(&sim, small(), LastStop::Clean).reader())?;
+        model.check(&open(&sim, small(), LastShutdown::Clean).reader())?;
     }
 }
 
@@ -169,12 +175,12 @@ fn check_crashes(sim: &SimDisk, model: &TransactionModel) -> Result<(), TestCase
     for (ops, crashed) in sim.crash_points().enumerate() {
         for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
             let disk = crashed.power_failure(subset);
-            recovered(&disk, LastStop::PowerFailure)?;
+            recovered(&disk, LastShutdown::PowerFailure)?;
             for (again, crashed) in disk.crash_points().enumerate().skip(ops % 16).step_by(16) {
-                recovered(&crashed.power_failure(SurvivingChanges::Random(again as u64)), LastStop::PowerFailure)?;
+                recovered(&crashed.power_failure(SurvivingChanges::Random(again as u64)), LastShutdown::PowerFailure)?;
             }
         }
-        recovered(&crashed, LastStop::ProcessCrash)?;
+        recovered(&crashed, LastShutdown::ProcessCrash)?;
     }
     Ok(())
 }
@@ -224,7 +230,7 @@ fn a_lost_index_of_aborted_transactions_costs_no_committed_record() {
         lost.extend(files(&sim, ".aborted").into_iter().filter(|_| !has_note));
         lost.iter().for_each(|path| disk.remove_file(path).unwrap());
 
-        let log = open(&sim, small(), LastStop::Clean);
+        let log = open(&sim, small(), LastShutdown::Clean);
         try_compact(&log, NOW, MEMORY).unwrap().expect("the log is dirty");
         let context = format!("has note: {has_note}, ends in the next segment: {ends_in_next_segment}");
         assert_eq!(records(&log.reader()), [(0, "key".to_owned(), Some("committed".to_owned()))], "{context}");
@@ -269,7 +275,7 @@ fn only_the_last_marker_of_a_producer_without_sequence_numbers_stays() {
     for now in [NOW.0, NOW.0 + 1_000] {
         begin_segment(&mut log);
         log.close().unwrap();
-        log = open(&sim, LogConfig::default(), LastStop::Clean);
+        log = open(&sim, LogConfig::default(), LastShutdown::Clean);
         compact(&mut log, now);
     }
     let batches = read_all(&log.reader()).unwrap();

@@ -7,7 +7,7 @@ use host::{Disk, OpenMode, Rng, SimDisk};
 use record::{Batch, BatchHeader, Compression, HEADER_LEN, Offset};
 
 use crate::tests::support::*;
-use crate::{AppendOutcome, LastStop, Log, LogDir, LogReader, ReadError};
+use crate::{AppendOutcome, LastShutdown, Log, LogDir, LogReader, ReadError};
 
 /// A log with the batches that were written to it.
 struct WrittenLog {
@@ -122,7 +122,7 @@ fn is_as_written(written: &WrittenLog, served: &[Option<ExpectedBatch>], is_stam
     Ok(())
 }
 
-fn begin_and_open(sim: &SimDisk) -> (LastStop, Result<Log, String>) {
+fn begin_and_open(sim: &SimDisk) -> (LastShutdown, Result<Log, String>) {
     let dir = log_dir(sim);
     let stop = dir.begin_session().unwrap();
     (stop, Log::open(&dir, NAME, small(), stop).map_err(|error| error.to_string()))
@@ -271,7 +271,7 @@ fn check_usable(written: &WrittenLog, sim: &SimDisk, context: &str) {
     log.close().unwrap();
     // Above the recovery point, zeros on the disk look like a write that a power failure took.
     dir.write_checkpoints().unwrap();
-    let log = Log::open(&log_dir(sim), NAME, small(), LastStop::PowerFailure)
+    let log = Log::open(&log_dir(sim), NAME, small(), LastShutdown::PowerFailure)
         .unwrap_or_else(|error| panic!("{context}: {error}"));
     assert_eq!(log.reader().end().offset, end + 1, "{context}: the second open lost what was appended");
     served(&log).unwrap_or_else(|error| panic!("{context}: {error}"));
@@ -308,13 +308,13 @@ fn invented_directories_cause_no_panic() {
             names.push((name, bytes.len()));
         }
         let context = format!("seed {}, round {round}: {names:?}", seed());
-        let stop = [LastStop::Clean, LastStop::ProcessCrash, LastStop::PowerFailure][rng.below(3) as usize];
+        let stop = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure][rng.below(3) as usize];
         if let Ok(mut log) = Log::open(&dir, NAME, small(), stop) {
             let _ = served(&log).unwrap_or_else(|error| panic!("{context}: {error}"));
             if try_append(&mut log, &[batch(Compression::None, &[5], 7)]).is_ok() {
                 log.close().unwrap_or_else(|error| panic!("{context}: {error}"));
                 let again = LogDir::new(Disk::sim(sim.clone()), "/data".into());
-                Log::open(&std::sync::Arc::new(again), NAME, small(), LastStop::Clean)
+                Log::open(&std::sync::Arc::new(again), NAME, small(), LastShutdown::Clean)
                     .unwrap_or_else(|error| panic!("{context}: {error}"));
             }
         }

@@ -10,7 +10,7 @@ use record::Compression;
 
 use crate::planted_bugs::{self, PlantedBug};
 use crate::tests::support::*;
-use crate::{AppendOutcome, LastStop, Log, LogDir, ReadError};
+use crate::{AppendOutcome, LastShutdown, Log, LogDir, ReadError};
 
 type CheckResult = Result<(), String>;
 
@@ -55,10 +55,10 @@ fn promised(promises: &[Acknowledgement], ops: usize) -> Option<usize> {
 /// Opens the log on the disk `sim` as after a power failure, and returns all batches that it serves, or `None` if there is no
 /// log.
 fn recovered(sim: &SimDisk) -> Result<Option<Vec<ExpectedBatch>>, String> {
-    recovered_after(sim, LastStop::PowerFailure)
+    recovered_after(sim, LastShutdown::PowerFailure)
 }
 
-fn recovered_after(sim: &SimDisk, stop: LastStop) -> Result<Option<Vec<ExpectedBatch>>, String> {
+fn recovered_after(sim: &SimDisk, stop: LastShutdown) -> Result<Option<Vec<ExpectedBatch>>, String> {
     if !Disk::sim(sim.clone()).exists(std::path::Path::new("/data").join(NAME).as_path()).unwrap() {
         return Ok(None);
     }
@@ -102,8 +102,8 @@ fn check_process_crash() -> CheckResult {
     let wanted = expected(&story.batches, 0);
     for (ops, crashed) in story.sim.crash_points().enumerate() {
         let Some(promised) = promised(&story.acknowledged, ops) else { continue };
-        let found =
-            recovered_after(&crashed.fork_after_process_crash(), LastStop::ProcessCrash)?.ok_or("the log is gone")?;
+        let found = recovered_after(&crashed.fork_after_process_crash(), LastShutdown::ProcessCrash)?
+            .ok_or("the log is gone")?;
         if recovered(&crashed)?.as_ref() != Some(&found) {
             return Err(format!("after {ops} operations the result depends on the kind of the stop"));
         }
@@ -186,8 +186,8 @@ fn the_mark_of_a_clean_stop_is_removed_before_anything_is_written() {
     let dir = log_dir(&sim);
     dir.mark_clean_shutdown().unwrap();
     let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::SurvivingChanges::None)), "/data".into());
-    assert_eq!(cut().begin_session().unwrap(), LastStop::Clean);
-    assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
-    assert_eq!(cut().begin_session().unwrap(), LastStop::PowerFailure);
-    assert_eq!(dir.begin_session().unwrap(), LastStop::ProcessCrash);
+    assert_eq!(cut().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(cut().begin_session().unwrap(), LastShutdown::PowerFailure);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::ProcessCrash);
 }

@@ -8,7 +8,7 @@ use host::{Disk, SimDisk};
 use record::Offset;
 
 use crate::tests::support::*;
-use crate::{AppendError, LastStop, Log, LogConfig, LogDir};
+use crate::{AppendError, LastShutdown, Log, LogConfig, LogDir};
 
 /// Returns a log in a log directory whose appends leave `bytes` bytes of the disk free.
 fn reserving(sim: &SimDisk, bytes: u64, config: LogConfig) -> (Arc<LogDir>, Log) {
@@ -43,7 +43,7 @@ fn appends_come_back(sim: &SimDisk, log: &mut Log, mut make_room: impl FnMut()) 
             refusals += 1;
             assert_eq!((log.reader().end().offset, log.producers().clone()), (before.0.offset, before.1));
             assert_eq!(read_all(&log.reader()).unwrap(), expected(&done, 0));
-            let killed = open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure);
+            let killed = open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure);
             assert_eq!(read_all(&killed.reader()).unwrap(), expected(&done, 0), "no part of the refused turn is left");
             make_room();
             append(log, &turn);
@@ -54,7 +54,7 @@ fn appends_come_back(sim: &SimDisk, log: &mut Log, mut make_room: impl FnMut()) 
         assert_eq!(log.producers(), model.producers());
     }
     log.flush().unwrap();
-    let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+    let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
     assert_eq!(read_all(&cut.reader()).unwrap(), expected(&done, 0));
     refusals
 }

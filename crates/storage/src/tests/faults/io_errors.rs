@@ -5,7 +5,7 @@ use host::sim::{Fault, InjectedFailure, OpKind};
 use record::Compression;
 
 use crate::tests::support::*;
-use crate::{AppendError, AppendOutcome, CloseError, LastStop, LogConfig};
+use crate::{AppendError, AppendOutcome, CloseError, LastShutdown, LogConfig};
 
 fn one() -> Vec<Vec<u8>> {
     vec![batch(Compression::None, &[1, 2], 40)]
@@ -26,7 +26,7 @@ fn after_a_failed_write_nothing_is_acknowledged_and_nothing_more_is_written() {
     assert_eq!(sim.op_count(), ops, "nothing was written");
     assert_eq!(read_all(&reader).unwrap(), expected(&one(), 0), "reads go on");
     assert_eq!(
-        read_all(&open(&sim, LogConfig::default(), LastStop::PowerFailure).reader()).unwrap(),
+        read_all(&open(&sim, LogConfig::default(), LastShutdown::PowerFailure).reader()).unwrap(),
         expected(&one(), 0)
     );
 }
@@ -45,7 +45,7 @@ fn a_failure_anywhere_in_a_roll_or_a_write_loses_nothing_acknowledged() {
             }
             drop(log);
             let found =
-                read_all(&open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure).reader()).unwrap();
+                read_all(&open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure).reader()).unwrap();
             let wanted = expected(&acknowledged, 0);
             assert_eq!(found[..wanted.len()], wanted, "{kind:?} after {after}");
         }

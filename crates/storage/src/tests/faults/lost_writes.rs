@@ -8,7 +8,7 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, Offset, Timestamp};
 
 use crate::tests::support::*;
-use crate::{LastStop, Log, LogConfig};
+use crate::{LastShutdown, Log, LogConfig};
 
 const SECTOR: u64 = 512;
 
@@ -39,14 +39,14 @@ fn log_file(sim: &SimDisk, segment: usize) -> host::File {
 fn assert_ends_after(sim: &SimDisk, config: &LogConfig, kept: usize, what: &str) {
     let wanted = expected(&batches(kept), 0);
     let mut sim = sim.clone();
-    for stop in [LastStop::PowerFailure, LastStop::ProcessCrash, LastStop::PowerFailure] {
+    for stop in [LastShutdown::PowerFailure, LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
         let log = open(&sim, config.clone(), stop);
         assert_eq!(log.damage(), [], "{what}");
         assert!(read_all(&log.reader()).unwrap() == wanted, "{what}: ends at {}", log.reader().end().offset);
         drop(log);
         sim = sim.power_failure(SurvivingChanges::None);
     }
-    let mut log = open(&sim, config.clone(), LastStop::PowerFailure);
+    let mut log = open(&sim, config.clone(), LastShutdown::PowerFailure);
     assert_eq!(append(&mut log, &batches(1)), Offset(kept as i64), "{what}");
 }
 
@@ -97,7 +97,7 @@ fn a_torn_batch_at_the_end_of_an_unsynced_segment_ends_the_log_where_a_sector_en
         let sim = written(config.clone(), 12);
         let file = log_file(&sim, 0);
         file.set_len(2 * SECTOR - lost_bytes).unwrap();
-        let log = open(&sim, config, LastStop::PowerFailure);
+        let log = open(&sim, config, LastShutdown::PowerFailure);
         assert_eq!(!log.damage().is_empty(), is_damage, "{lost_bytes}");
         assert_eq!(log.reader().end().offset < Offset(12), !is_damage, "{lost_bytes}");
     }
@@ -108,7 +108,7 @@ fn ending_a_log_at_a_gap_survives_any_crash() {
     let sim = written(small(), 12);
     shorten(&sim, "nothing");
     let before = sim.op_count();
-    drop(open(&sim, small(), LastStop::PowerFailure));
+    drop(open(&sim, small(), LastShutdown::PowerFailure));
     assert!(sim.op_count() > before + 9, "three segments of three files were removed");
     for (ops, crashed) in sim.crash_points().enumerate().skip(before) {
         for subset in [SurvivingChanges::None, SurvivingChanges::All] {
@@ -144,7 +144,7 @@ fn batches_behind_a_gap_are_kept_in_quarantine() {
         let (all, kept) = (expected(&batches(3), 0), expected(&batches(2), 0));
         let bytes = |batches: &[ExpectedBatch]| batches.iter().map(|batch| batch.bytes.len()).sum::<usize>();
         let tail = bytes(&all) - bytes(&kept);
-        let mut log = open(&sim, small(), LastStop::PowerFailure);
+        let mut log = open(&sim, small(), LastShutdown::PowerFailure);
         assert_eq!(log.reader().end().offset, Offset(2));
         let names = [3, 6, 9].map(|base| format!("{base:020}{end}.log"));
         wanted.extend(names.into_iter().zip(behind));
@@ -171,11 +171,11 @@ fn no_crash_loses_the_batches_behind_a_gap() {
     let behind = contents(&sim, &files(&sim, ".log")[1..]);
     Disk::sim(sim.clone()).open_filesystem(Path::new("/data")).unwrap().sync().unwrap();
     let before = sim.op_count();
-    drop(open(&sim, small(), LastStop::PowerFailure));
+    drop(open(&sim, small(), LastShutdown::PowerFailure));
     for (ops, crashed) in sim.crash_points().enumerate().skip(before) {
         for subset in crashed.subsets(4) {
             let cut = crashed.power_failure(subset);
-            drop(open(&cut, small(), LastStop::PowerFailure));
+            drop(open(&cut, small(), LastShutdown::PowerFailure));
             let kept: Vec<_> = quarantined(&cut).into_iter().map(|(_, bytes)| bytes).collect();
             assert!(kept == behind, "after {ops} operations, {subset:?}");
         }
@@ -227,7 +227,7 @@ fn a_missing_sector_is_a_gap_wherever_it_begins_in_a_batch() {
         let before = log_file(&sim, 0).len().unwrap();
         log_file(&sim, 0).write_all_at(&vec![0; lost], from).unwrap();
         assert_eq!(log_file(&sim, 0).len().unwrap(), before);
-        let log = open(&sim, config, LastStop::PowerFailure);
+        let log = open(&sim, config, LastShutdown::PowerFailure);
         let context = format!("batches of {total}, {lost} bytes lost from {from} on");
         assert_eq!((log.damage(), log.reader().end().offset), (vec![], Offset(kept)), "{context}");
         assert_eq!(read_all(&log.reader()).unwrap().len() as i64, kept, "{context}");
@@ -246,7 +246,7 @@ fn changes_that_no_missing_sector_explains_are_damage() {
     for (what, position, bytes) in cases {
         let (sim, config) = written_dense(3080, 4);
         log_file(&sim, 0).write_all_at(&bytes, position).unwrap();
-        let log = open(&sim, config, LastStop::PowerFailure);
+        let log = open(&sim, config, LastShutdown::PowerFailure);
         assert_eq!((log.damage().len(), log.reader().end().offset), (1, Offset(12)), "{what}");
     }
 }
@@ -258,7 +258,7 @@ fn a_gap_that_another_program_may_have_left_is_damage() {
     for how in ["nothing", "zeros"] {
         let sim = written(small(), 12);
         shorten(&sim, how);
-        let log = open(&sim, small(), LastStop::Unknown);
+        let log = open(&sim, small(), LastShutdown::Unknown);
         assert_eq!((log.damage().len(), log.reader().end().offset), (1, Offset(12)), "{how}");
     }
 }
@@ -269,12 +269,12 @@ fn a_truncation_at_damage_leaves_the_batches_before_it() {
     for how in ["nothing", "zeros"] {
         let sim = written(small(), 12);
         shorten(&sim, how);
-        let mut log = open(&sim, small(), LastStop::Unknown);
+        let mut log = open(&sim, small(), LastShutdown::Unknown);
         log.truncate_damage().unwrap();
         assert_eq!((log.damage(), log.reader().end().offset), (vec![], Offset(2)), "{how}");
         assert_eq!(append(&mut log, &batches(12)[2..]), Offset(2), "{how}");
         drop(log);
-        for stop in [LastStop::ProcessCrash, LastStop::Unknown] {
+        for stop in [LastShutdown::ProcessCrash, LastShutdown::Unknown] {
             let mut log = open(&sim, small(), stop);
             assert!(read_all(&log.reader()).unwrap() == expected(&batches(12), 0), "{how} {stop:?}");
             assert_eq!(log.truncate_damage().unwrap(), Vec::<PathBuf>::new(), "{how} {stop:?}");
@@ -296,7 +296,7 @@ fn a_gap_below_the_log_start_offset_removes_no_batch_above_it() {
         let dir = log_dir(&sim);
         dir.note_log_start_offset(NAME, Offset(start)).unwrap();
         dir.write_checkpoints().unwrap();
-        let log = open(&sim, config.clone(), LastStop::PowerFailure);
+        let log = open(&sim, config.clone(), LastShutdown::PowerFailure);
         assert_eq!(log.reader().end().offset, Offset(end), "a start at {start}");
         let wanted = expected(&batches, 0)[start as usize..end as usize].to_vec();
         assert!(read_all(&log.reader()).unwrap() == wanted, "a start at {start}");
@@ -320,7 +320,7 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
             "none" => disk.remove_file(path).unwrap(),
             _ => {}
         }
-        let log = open(&sim, small(), LastStop::PowerFailure);
+        let log = open(&sim, small(), LastShutdown::PowerFailure);
         assert_eq!(
             (log.damage().len(), log.reader().end().offset),
             (usize::from(kept == 12), Offset(kept)),
@@ -338,8 +338,11 @@ fn readers_pass_a_gap_in_synced_batches() {
         dir.write_checkpoints().unwrap();
     };
     type Prepare<'p> = &'p dyn Fn(&crate::LogDir, &mut Log);
-    let cases: [(Prepare<'_>, LastStop); 3] =
-        [(&synced, LastStop::PowerFailure), (&|_, _| (), LastStop::ProcessCrash), (&|_, _| (), LastStop::Clean)];
+    let cases: [(Prepare<'_>, LastShutdown); 3] = [
+        (&synced, LastShutdown::PowerFailure),
+        (&|_, _| (), LastShutdown::ProcessCrash),
+        (&|_, _| (), LastShutdown::Clean),
+    ];
     for (prepare, stop) in cases {
         let sim = SimDisk::new();
         let dir = log_dir(&sim);
@@ -364,7 +367,7 @@ fn flush_messages_1_syncs_a_segment_before_the_next_one_begins() {
         let config = LogConfig { flush_messages, ..small() };
         let sim = written(config.clone(), 12);
         let cut = sim.power_failure(SurvivingChanges::None);
-        let log = open(&cut, config, LastStop::PowerFailure);
+        let log = open(&cut, config, LastShutdown::PowerFailure);
         let kept = if flush_messages == 1 { 9 } else { 2 };
         assert_eq!((log.damage(), log.reader().end().offset), (vec![], Offset(kept)), "{flush_messages}");
     }

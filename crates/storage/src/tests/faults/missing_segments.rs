@@ -4,7 +4,7 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
 use crate::tests::support::*;
-use crate::{LastStop, Log, LogConfig};
+use crate::{LastShutdown, Log, LogConfig};
 
 #[test]
 fn the_remaining_segments_are_served_and_expire() {
@@ -30,13 +30,13 @@ fn the_remaining_segments_are_served_and_expire() {
 
     // Each start finds the gap and serves the same records.
     drop(log);
-    for stop in [LastStop::ProcessCrash, LastStop::Clean, LastStop::Clean] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::Clean, LastShutdown::Clean] {
         let log = open(&sim, small(), stop);
         assert_eq!(read_all(&log.reader()).unwrap(), expected, "{stop:?}");
         log.close().unwrap();
     }
 
-    let log = open(&sim, small(), LastStop::Clean);
+    let log = open(&sim, small(), LastShutdown::Clean);
     let reader = log.reader();
     let (retention, end) = (LogConfig { retention_ms: 1, ..small() }, reader.end().offset);
     assert_eq!(reader.retained_from(&retention, Timestamp(1_000), end, end).unwrap(), end);
@@ -54,7 +54,7 @@ fn readers_at_a_gap_without_records_behind_go_on_with_the_next_one() {
     let disk = Disk::sim(sim.clone());
     disk.open(&segments[0].with_file_name("00000000000000000003.log"), OpenMode::CreateNew).unwrap();
     disk.remove_file(&segments[2]).unwrap();
-    for stop in [LastStop::ProcessCrash, LastStop::Clean] {
+    for stop in [LastShutdown::ProcessCrash, LastShutdown::Clean] {
         let sim = sim.fork_after_process_crash();
         let dir = log_dir(&sim);
         dir.note_recovery_point(NAME, Offset(3)).unwrap();

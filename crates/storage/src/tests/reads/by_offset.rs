@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use record::{Compression, Offset};
 
 use crate::tests::support::*;
-use crate::{LastStop, LogPosition, LogReader, ReadError};
+use crate::{LastShutdown, LogPosition, LogReader, ReadError};
 
 /// Returns the bytes that a read from the offset `from` should return: those of the batches in `log` up to the offset `upper` or
 /// the end of the segment, at most `max` bytes, but with `at_least_one` the whole first batch. `None` means that the read returns
@@ -101,7 +101,7 @@ proptest! {
         prop_assert_eq!(reader.size_bytes(), bytes as u64);
 
         log.close().unwrap();
-        let log = open(&sim, small(), LastStop::Clean);
+        let log = open(&sim, small(), LastShutdown::Clean);
         check(&log.reader(), &expected, &segments, &uppers);
     }
 }

@@ -14,7 +14,7 @@ use proptest::test_runner::{TestCaseError, TestRunner};
 use record::{Compression, Offset, Timestamp};
 
 use crate::tests::support::*;
-use crate::{LastStop, LogConfig, LogReader};
+use crate::{LastShutdown, LogConfig, LogReader};
 
 const FAR_FUTURE: i64 = 1 << 45;
 const LOOK_UPS_MIN: u64 = 100_000;
@@ -25,11 +25,11 @@ type Records = Vec<(Offset, Timestamp)>;
 #[derive(Clone, Copy, Debug)]
 enum Interruption {
     Nothing,
-    Reopen(LastStop),
+    Reopen(LastShutdown),
     /// The log is closed or crashes, and all index files are deleted before it opens.
-    LoseIndexes(LastStop),
+    LoseIndexes(LastShutdown),
     /// The log is closed or crashes, and one bit of an index file changes before it opens.
-    Flip(LastStop, u32),
+    Flip(LastShutdown, u32),
     /// One bit of an index file changes while the log is open.
     FlipOpen(u32),
 }
@@ -49,8 +49,8 @@ fn timestamps() -> impl Strategy<Value = Vec<i64>> {
     prop_oneof![3 => vec(any, 1..6), 1 => (0..40i64, 1..6usize).prop_map(|(time, count)| vec![time; count])]
 }
 
-fn stop() -> impl Strategy<Value = LastStop> {
-    select(vec![LastStop::Clean, LastStop::PowerFailure])
+fn stop() -> impl Strategy<Value = LastShutdown> {
+    select(vec![LastShutdown::Clean, LastShutdown::PowerFailure])
 }
 
 fn then() -> impl Strategy<Value = Interruption> {
@@ -104,7 +104,7 @@ fn run(case: &Case) -> Result<u64, TestCaseError> {
     }
     let expected = expected(&batches, 0);
     let reopen = |log: crate::Log, stop, meanwhile: &dyn Fn()| {
-        if stop == LastStop::Clean {
+        if stop == LastShutdown::Clean {
             log.close().unwrap()
         } else {
             drop(log)

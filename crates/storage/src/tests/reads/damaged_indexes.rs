@@ -4,15 +4,15 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Timestamp};
 
 use crate::tests::support::*;
-use crate::{LastStop, LogConfig, LogReader};
+use crate::{LastShutdown, LogConfig, LogReader};
 
 fn config() -> LogConfig {
     LogConfig { segment_bytes: 1500, ..small() }
 }
 
 /// Returns a disk with a log of three segments whose timestamps are out of order, and the log's batches. The log was closed if
-/// `stop` is [`LastStop::Clean`].
-fn written(stop: LastStop) -> (SimDisk, Vec<ExpectedBatch>) {
+/// `stop` is [`LastShutdown::Clean`].
+fn written(stop: LastShutdown) -> (SimDisk, Vec<ExpectedBatch>) {
     let sim = SimDisk::new();
     let mut log = create(&sim, config());
     let times = [5, 90, 20, 20, 95, 3, 97, 96, 10, 99, 99, 40, 100, 1, 110, 60, 105, 2, 120, 7, 8, 9, 130, 11];
@@ -20,7 +20,7 @@ fn written(stop: LastStop) -> (SimDisk, Vec<ExpectedBatch>) {
     for bytes in &batches {
         append(&mut log, std::slice::from_ref(bytes));
     }
-    if stop == LastStop::Clean {
+    if stop == LastShutdown::Clean {
         log.close().unwrap()
     } else {
         drop(log)
@@ -49,7 +49,7 @@ fn check(reader: &LogReader, log: &[ExpectedBatch], what: &str) {
 
 /// Applies `change` to each index file on a copy of the disk, and checks that the log then opens and returns the right results.
 fn with_each_index(change: impl Fn(&Disk, &std::path::Path) -> Vec<SimDisk>) {
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let (sim, log) = written(stop);
         let indexes: Vec<_> = [".index", ".timeindex"].iter().flat_map(|extension| files(&sim, extension)).collect();
         for path in indexes {
@@ -63,9 +63,9 @@ fn with_each_index(change: impl Fn(&Disk, &std::path::Path) -> Vec<SimDisk>) {
 
 #[test]
 fn each_index_may_be_missing_cut_zero_or_longer() {
-    let (sim, log) = written(LastStop::Clean);
-    check(&open(&sim, config(), LastStop::Clean).reader(), &log, "whole");
-    for stop in [LastStop::Clean, LastStop::PowerFailure] {
+    let (sim, log) = written(LastShutdown::Clean);
+    check(&open(&sim, config(), LastShutdown::Clean).reader(), &log, "whole");
+    for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let (sim, log) = written(stop);
         for path in [".index", ".timeindex"].iter().flat_map(|extension| files(&sim, extension)) {
             let len = Disk::sim(sim.clone()).metadata_len(&path).unwrap();

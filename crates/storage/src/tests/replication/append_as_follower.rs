@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use host::SimDisk;
 use host::sim::SurvivingChanges;
-use record::{Compression, FinishedBatches, LeaderEpoch, Offset, Timestamp};
+use record::{Compression, LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 
 use crate::tests::support::*;
-use crate::{AppendError, AppendFinishedError, LastStop, Log, LogConfig, LogPosition, ReadError};
+use crate::{AppendAsFollowerError, AppendError, LastShutdown, Log, LogConfig, LogPosition, ReadError};
 
 /// The smallest gap that no segment can hold.
 const FAR: i64 = 1 << 31;
@@ -23,8 +23,8 @@ fn with_gaps() -> Vec<ExpectedBatch> {
     (0..12).flat_map(|index| [at(10 * index + 3, 2), at(10 * index + 10, 3)]).collect()
 }
 
-fn copy(log: &mut Log, batches: &[ExpectedBatch]) -> Result<(), AppendFinishedError> {
-    log.append_finished(&FinishedBatches::check(&bytes_of(batches)).unwrap(), NOW)
+fn copy(log: &mut Log, batches: &[ExpectedBatch]) -> Result<(), AppendAsFollowerError> {
+    log.append_as_follower(&ReplicatedBatches::check(&bytes_of(batches)).unwrap(), NOW)
 }
 
 fn ends(log: &Log) -> (i64, i64) {
@@ -71,11 +71,11 @@ fn readers_and_lookups_pass_the_gaps() {
         assert_readable(&log, &batches);
         let bases: Vec<_> = log.reader().segment_list().all().iter().map(|segment| segment.base_offset.0).collect();
         assert!(bases.len() > 3 && bases[1..].iter().all(|base| batches.iter().any(|batch| batch.next == *base)));
-        for stop in [LastStop::ProcessCrash, LastStop::PowerFailure, LastStop::Unknown] {
+        for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure, LastShutdown::Unknown] {
             assert_readable(&open(&sim.fork_after_process_crash(), small(), stop), &batches);
         }
         log.close().unwrap();
-        assert_readable(&open(&sim, small(), LastStop::Clean), &batches);
+        assert_readable(&open(&sim, small(), LastShutdown::Clean), &batches);
     }
 }
 
@@ -102,7 +102,8 @@ fn gaps_beyond_the_range_of_a_segment_are_kept() {
             batches.chunks(pieces).for_each(|piece| copy(&mut log, piece).unwrap());
             let cut = sim.power_failure(SurvivingChanges::All);
             log.close().unwrap();
-            for (sim, stop) in [(&cut, LastStop::PowerFailure), (&sim, LastStop::ProcessCrash), (&sim, LastStop::Clean)]
+            for (sim, stop) in
+                [(&cut, LastShutdown::PowerFailure), (&sim, LastShutdown::ProcessCrash), (&sim, LastShutdown::Clean)]
             {
                 let log = open(sim, small(), stop);
                 assert_eq!((ends(&log), log.damage()), ((0, second + 6), vec![]), "{first} {second} {stop:?}");
@@ -130,7 +131,7 @@ fn batches_out_of_order_are_refused_and_change_nothing() {
     assert_eq!(error.to_string(), "the leader's batch begins at offset 7, but the log already ends at 8");
     let old = placed(&batch(Compression::None, &[1], 5), 8, LeaderEpoch(EPOCH.0 - 1));
     let error = copy(&mut log, &[old]).unwrap_err();
-    assert!(matches!(error, AppendFinishedError::OldEpoch { latest: EPOCH, .. }), "{error}");
+    assert!(matches!(error, AppendAsFollowerError::OldEpoch { latest: EPOCH, .. }), "{error}");
     assert_eq!((sim.op_count(), ends(&log)), (ops, (0, 8)));
 }
 
@@ -156,7 +157,7 @@ fn a_log_that_restarts_where_its_leader_begins_may_begin_within_a_batch() {
         let batches = [at(100, 4), at(104, 1)];
         copy(&mut log, &batches).unwrap();
         log.flush().unwrap();
-        for log in [log, open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure)] {
+        for log in [log, open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure)] {
             assert_eq!(ends(&log), (start, 105));
             assert_eq!(read_all(&log.reader()).unwrap(), batches);
             assert_eq!(log.end_of_epoch(EPOCH), Some((EPOCH, Offset(105))));
@@ -164,7 +165,7 @@ fn a_log_that_restarts_where_its_leader_begins_may_begin_within_a_batch() {
     }
     let mut log = create(&SimDisk::new(), small());
     log.truncate_fully_and_start_at(Offset(104)).unwrap();
-    assert!(matches!(copy(&mut log, &[at(100, 4)]), Err(AppendFinishedError::BelowEnd { .. })));
+    assert!(matches!(copy(&mut log, &[at(100, 4)]), Err(AppendAsFollowerError::BelowEnd { .. })));
 }
 
 /// A follower raises its log start offset with that of its leader, also to an offset without a record.
@@ -182,7 +183,7 @@ fn the_log_start_offset_may_lie_in_a_gap() {
         let next = at(ends_of(&batches) + 4, 2);
         copy(&mut log, std::slice::from_ref(&next)).unwrap();
         let all = [left, vec![next]].concat();
-        for stop in [LastStop::ProcessCrash, LastStop::PowerFailure] {
+        for stop in [LastShutdown::ProcessCrash, LastShutdown::PowerFailure] {
             let log = open(&sim.fork_after_process_crash(), small(), stop);
             assert_eq!((ends(&log), log.damage()), ((start, ends_of(&all)), vec![]), "{stop:?}");
             assert_eq!(read_all(&log.reader()).unwrap(), all, "{start} {stop:?}");
@@ -211,10 +212,10 @@ fn truncating_in_a_gap_leaves_the_end_of_the_batch_before() {
         // Behind a large gap, a segment without batches may be left.
         let found = log.reader().end().offset.0;
         assert!(found == end || found == 300 + 2 * FAR && end == 301, "truncated to {to}: {found}");
-        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
         assert_eq!((ends(&cut), cut.damage()), ((0, found), vec![]), "{to}");
         copy(&mut log, &batches[kept.len()..]).unwrap();
-        for log in [log, open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure)] {
+        for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure)] {
             assert_eq!((read_all(&log.reader()).unwrap(), log.damage()), (batches.clone(), vec![]), "{to}");
         }
     }
@@ -234,7 +235,7 @@ fn a_full_disk_refuses_the_batches_of_a_leader_and_takes_them_when_there_is_room
         let used = (1 << 30) - dir.disk().available_bytes(dir.path()).unwrap();
         sim.set_capacity(used + spare);
         if let Err(error) = copy(&mut log, &batches[1..]) {
-            assert!(matches!(error, AppendFinishedError::Append(AppendError::StorageFull)), "{spare}: {error}");
+            assert!(matches!(error, AppendAsFollowerError::Append(AppendError::StorageFull)), "{spare}: {error}");
             refusals += 1;
             let taken = read_all(&log.reader()).unwrap();
             assert_eq!(taken, batches[..taken.len()]);
@@ -242,7 +243,7 @@ fn a_full_disk_refuses_the_batches_of_a_leader_and_takes_them_when_there_is_room
             copy(&mut log, &batches[taken.len()..]).unwrap();
         }
         assert!(!dir.failed(), "{spare}");
-        for log in [log, open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure)] {
+        for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure)] {
             assert_eq!((read_all(&log.reader()).unwrap(), log.damage()), (batches.clone(), vec![]), "{spare}");
         }
     }

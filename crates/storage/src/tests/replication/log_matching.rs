@@ -7,7 +7,7 @@ use host::sim::{CrashModel, SurvivingChanges};
 use host::{Disk, Rng, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use record::{Batch, BatchHeader, FinishedBatches, LeaderEpoch, Offset, Timestamp};
+use record::{Batch, BatchHeader, LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 
 use crate::leader_epochs::LeaderEpochs;
 use crate::producers::ProducerStates;
@@ -39,7 +39,7 @@ impl TestReplica {
     }
 
     fn take(&mut self, batches: &[u8]) {
-        self.log.append_finished(&FinishedBatches::check(batches).unwrap(), NOW).unwrap();
+        self.log.append_as_follower(&ReplicatedBatches::check(batches).unwrap(), NOW).unwrap();
     }
 
     fn batches(&self) -> Vec<ExpectedBatch> {

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use host::{Disk, SimDisk};
-use record::{Compression, FinishedBatches, LeaderEpoch, Offset};
+use record::{Compression, LeaderEpoch, Offset, ReplicatedBatches};
 
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, compact, keyed, records};
 use crate::tests::support::*;
-use crate::{AppendError, CompactionRun, LastStop, Log, LogConfig, PreviousSegments};
+use crate::{AppendError, CompactionOptions, LastShutdown, Log, LogConfig, PreviousSegments};
 
 const QUARANTINE: &str = "/data/quarantine/orders-3";
 const PREVIOUS: &str = "/data/orders-3/previous";
@@ -31,7 +31,7 @@ fn bytes_in(sim: &SimDisk, dir: &str) -> Vec<u8> {
 }
 
 fn copy(log: &mut Log, batches: &[ExpectedBatch]) {
-    log.append_finished(&FinishedBatches::check(&bytes_of(batches)).unwrap(), NOW).unwrap();
+    log.append_as_follower(&ReplicatedBatches::check(&bytes_of(batches)).unwrap(), NOW).unwrap();
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn after_a_power_failure_at_any_moment_each_batch_is_in_the_log_or_kept() {
         for ops in before..=sim.op_count() {
             let state = sim.state_after(ops);
             for found in state.subsets(2).map(|subset| state.power_failure(subset)) {
-                let log = open(&found, small(), LastStop::PowerFailure);
+                let log = open(&found, small(), LastShutdown::PowerFailure);
                 let served = read_all(&log.reader()).unwrap();
                 assert_eq!(served, batches[..served.len()], "case {case} after {ops} operations");
                 let kept = [bytes_in(&found, QUARANTINE), bytes_in(&found, PREVIOUS)].concat();
@@ -92,7 +92,7 @@ fn old_segments_stay_once_until_the_log_has_their_records_again() {
         log.copy_anew(Offset(0)).unwrap();
         copy(&mut log, &batches[..7]);
         log.close().unwrap();
-        log = open(&sim, small(), LastStop::Clean);
+        log = open(&sim, small(), LastShutdown::Clean);
         assert_eq!(log.settle_previous(false).unwrap(), PreviousSegments::Needed);
         assert!(bytes_in(&sim, PREVIOUS) == bytes_of(&batches));
     }
@@ -137,7 +137,7 @@ fn a_tombstone_outlives_its_horizon_while_a_follower_needs_it() {
         log.flush().unwrap();
         let (reader, now) = (log.reader(), record::Timestamp(NOW.0 + 2 * RULES.delete_retention_ms));
         let part = reader.dirty_part(None, reader.end().offset, &RULES, now).unwrap();
-        let run = CompactionRun { part, rules: RULES, memory: MEMORY, now, secret: [3; 16], pace: &|_| Ok(()) };
+        let run = CompactionOptions { part, rules: RULES, memory: MEMORY, now, secret: [3; 16], pace: &|_| Ok(()) };
         log.compaction().keeping_deletions(keeps_deletions).run(&run).unwrap();
         assert_eq!(records(&reader).len(), left, "{keeps_deletions}");
     }

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use record::{Compression, LeaderEpoch, Offset, Timestamp};
 
 use crate::tests::support::*;
-use crate::{AppendOutcome, LastStop, Log};
+use crate::{AppendOutcome, LastShutdown, Log};
 
 /// Returns `count` batches of three records each. The timestamp of the records is the index of their batch.
 fn batches(count: usize) -> Vec<Vec<u8>> {
@@ -33,7 +33,7 @@ fn the_batch_that_holds_the_offset_goes_with_all_behind_it_and_appends_go_on_the
         assert_eq!((reader.end().offset, reader.durable_end().offset), (Offset(end), Offset(end)));
         let kept = batches((end / 3) as usize);
         assert_eq!(read_all(&reader).unwrap(), expected(&kept, 0), "{to}");
-        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
         assert_eq!(read_all(&cut.reader()).unwrap(), expected(&kept, 0), "it is durable");
         let more = vec![batch(Compression::None, &[7, 8], 50); 9];
         assert_eq!(append(&mut log, &more), Offset(end));
@@ -45,7 +45,7 @@ fn the_batch_that_holds_the_offset_goes_with_all_behind_it_and_appends_go_on_the
             assert_eq!(found.map(|(offset, _)| offset), brute);
         }
         log.close().unwrap();
-        assert_eq!(read_all(&open(&sim, small(), LastStop::Clean).reader()).unwrap(), wanted);
+        assert_eq!(read_all(&open(&sim, small(), LastShutdown::Clean).reader()).unwrap(), wanted);
     }
 }
 
@@ -59,13 +59,13 @@ fn truncating_after_a_process_crash_lowers_the_recovery_point() {
     append(&mut log, &batches(1));
     drop(log);
     let crashed = sim.fork_after_process_crash();
-    let mut log = open(&crashed, small(), LastStop::ProcessCrash);
+    let mut log = open(&crashed, small(), LastShutdown::ProcessCrash);
     assert_eq!(log.dir().recovery_point(NAME).unwrap(), Some(Offset(6)), "the records above were not synced");
     log.truncate_to(Offset(3)).unwrap();
     assert_eq!(log.dir().recovery_point(NAME).unwrap(), Some(Offset(3)));
     append(&mut log, &batches(2));
     log.dir().write_checkpoints().unwrap();
-    let cut = open(&crashed.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+    let cut = open(&crashed.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
     assert!(cut.damage().is_empty());
 }
 
@@ -81,7 +81,7 @@ fn truncating_at_or_beyond_the_end_does_nothing() {
 
 #[test]
 fn truncating_below_the_start_restarts_the_log() {
-    for stop in [LastStop::PowerFailure, LastStop::ProcessCrash, LastStop::Clean] {
+    for stop in [LastShutdown::PowerFailure, LastShutdown::ProcessCrash, LastShutdown::Clean] {
         let sim = SimDisk::new();
         let mut log = create(&sim, small());
         append(&mut log, &batches(20));
@@ -93,9 +93,9 @@ fn truncating_below_the_start_restarts_the_log() {
         assert_eq!(append(&mut log, &batches(2)), Offset(4));
         log.flush().unwrap();
         let found = match stop {
-            LastStop::ProcessCrash => sim.fork_after_process_crash(),
-            LastStop::PowerFailure | LastStop::Unknown => sim.power_failure(SurvivingChanges::None),
-            LastStop::Clean => {
+            LastShutdown::ProcessCrash => sim.fork_after_process_crash(),
+            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(SurvivingChanges::None),
+            LastShutdown::Clean => {
                 log.close().unwrap();
                 sim
             }
@@ -114,7 +114,7 @@ fn offsets_of_deleted_records_are_not_reused_after_a_power_failure() {
     log.advance_start(Offset(9), NOW).unwrap();
     let cut = sim.power_failure(SurvivingChanges::None);
     for _ in 0..2 {
-        let reader = open(&cut, small(), LastStop::PowerFailure).reader();
+        let reader = open(&cut, small(), LastShutdown::PowerFailure).reader();
         assert_eq!((reader.log_start_offset(), reader.end().offset), (Offset(9), Offset(9)));
     }
 }
@@ -127,7 +127,7 @@ fn truncating_removes_the_epochs_above_the_end() {
         log.append(&[produced(bytes)], LeaderEpoch(epoch), NOW, &mut crate::AppendOutcomes::new()).unwrap();
     }
     log.truncate_to(Offset(12)).unwrap();
-    let crashed = open(&sim.power_failure(SurvivingChanges::None), small(), LastStop::PowerFailure);
+    let crashed = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
     for log in [&log, &crashed] {
         let two = Some((LeaderEpoch(2), Offset(12)));
         assert_eq!([log.end_of_epoch(LeaderEpoch(2)), log.end_of_epoch(LeaderEpoch(5))], [two, None]);
@@ -194,7 +194,7 @@ proptest! {
             append(&mut model, &batches[..kept]);
         }
         prop_assert_eq!(log.producers(), model.producers());
-        let again = open(&sim.fork_after_process_crash(), small(), LastStop::PowerFailure);
+        let again = open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure);
         prop_assert_eq!(again.producers(), model.producers());
         // All removed batches are sent again and must count as new.
         for bytes in &batches[kept..] {

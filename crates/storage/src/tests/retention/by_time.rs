@@ -7,7 +7,7 @@ use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, ProduceRules, Timestamp, TimestampType, validate};
 
 use crate::tests::support::*;
-use crate::{AppendOutcomes, FutureLog, LastStop, Log, LogConfig, LogDir};
+use crate::{AppendOutcomes, FutureLog, LastShutdown, Log, LogConfig, LogDir};
 
 /// The steps of a test of `retention.ms`: events in the life of a log, and expected results.
 #[derive(Clone, Copy, Debug)]
@@ -69,7 +69,7 @@ fn run(name: &str, steps: &[(i64, Step)]) {
                 if matches!(step, Forget) {
                     Disk::sim(sim.clone()).remove_file(&files(&sim, "append-times")[0]).unwrap();
                 }
-                log = open(&sim, config(), LastStop::Clean);
+                log = open(&sim, config(), LastShutdown::Clean);
             }
         }
         if !matches!(step, Roll) {
@@ -225,7 +225,7 @@ fn records_after_a_truncation_get_no_older_append_times() {
         truncate(&mut log);
         append(&mut log, &vec![batch(Compression::None, &[600], 10); 3]);
         log.flush().unwrap();
-        for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastStop::PowerFailure), log] {
+        for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastShutdown::PowerFailure), log] {
             assert!(log.note_written(Timestamp(1071), 0).unwrap() <= Offset(known));
         }
     }
@@ -245,11 +245,11 @@ fn records_lost_in_a_power_failure_leave_no_append_times() {
     let path = files(&sim, ".log")[0].clone();
     let len = batch(Compression::None, &[600], 10).len() as u64;
     Disk::sim(sim.clone()).open(&path, OpenMode::ReadWrite).unwrap().set_len(4 * len).unwrap();
-    let mut log = open(&sim, config(), LastStop::PowerFailure);
+    let mut log = open(&sim, config(), LastShutdown::PowerFailure);
     assert_eq!(log.reader().end().offset, Offset(4));
     append(&mut log, &vec![batch(Compression::None, &[650], 10); 2]);
     log.flush().unwrap();
-    for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastStop::PowerFailure), log] {
+    for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastShutdown::PowerFailure), log] {
         assert_eq!(log.reader().end().offset, Offset(6));
         assert_eq!(log.note_written(Timestamp(1072), 0).unwrap(), Offset(4), "the last two batches came later");
     }

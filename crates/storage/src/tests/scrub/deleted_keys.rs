@@ -12,7 +12,7 @@ use super::compacted_logs::table;
 use super::{check_all, repair_run, replica};
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, compact, keyed};
 use crate::tests::support::*;
-use crate::{CompactionMemory, LastStop, Log, ReadReplica, RepairError, RepairRun};
+use crate::{CompactionMemory, LastShutdown, Log, ReadReplica, RepairError, RepairOptions};
 
 /// The batches of a log, each in a segment of its own. The last but one is damaged in the tests.
 const BATCHES: [&[(&str, Option<&str>)]; 4] = [
@@ -73,8 +73,8 @@ fn damaged(sim: &SimDisk) -> (Log, Offset) {
     (log, segment)
 }
 
-fn run<'a>(log: &Log, replica: ReadReplica<'a>) -> RepairRun<'a> {
-    RepairRun { is_compacted: true, ..repair_run(log, replica, NOW) }
+fn run<'a>(log: &Log, replica: ReadReplica<'a>) -> RepairOptions<'a> {
+    RepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) }
 }
 
 fn repair(log: &Log, segment: Offset, from: &Log) -> Result<PathBuf, RepairError> {
@@ -99,12 +99,12 @@ fn a_key_stays_deleted_although_no_replica_has_its_tombstone() {
         let (sim, other) = (SimDisk::new(), replica(forgetful().reader()));
         let (log, segment) = damaged(&sim);
         let before = kept_segments(&sim);
-        let run = RepairRun { memory: CompactionMemory { map_bytes, ..MEMORY }, ..run(&log, &other) };
+        let run = RepairOptions { memory: CompactionMemory { map_bytes, ..MEMORY }, ..run(&log, &other) };
         log.scrub().repair(segment, &run).unwrap();
         assert_eq!(table(&log.reader()), wanted());
         assert_eq!(kept_segments(&sim) - before, 3, "the damaged segment and the two with old values");
         log.close().unwrap();
-        assert_eq!(table(&open(&sim, small(), LastStop::Clean).reader()), wanted());
+        assert_eq!(table(&open(&sim, small(), LastShutdown::Clean).reader()), wanted());
     }
 }
 
@@ -129,7 +129,7 @@ fn no_crash_of_the_repair_brings_a_deleted_key_back() {
     repair(&log, segment, &other).unwrap();
     for (ops, crashed) in sim.crash_points().enumerate() {
         for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
-            let log = open(&crashed.power_failure(subset), small(), LastStop::PowerFailure);
+            let log = open(&crashed.power_failure(subset), small(), LastShutdown::PowerFailure);
             check_all(&log).into_iter().for_each(|(segment, _)| _ = repair(&log, segment, &other).unwrap());
             assert_eq!(table(&log.reader()), wanted(), "{ops} operations, {subset:?}");
         }

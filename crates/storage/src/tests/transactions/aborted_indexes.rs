@@ -9,9 +9,9 @@ use record::TransactionResult::{Abort, Commit};
 
 use super::{Action, TransactionModel, committed};
 use crate::tests::support::*;
-use crate::{LastStop, Log, NewLog, ReadError};
+use crate::{LastShutdown, Log, NewLog, ReadError};
 
-const STOPS: [LastStop; 3] = [LastStop::Clean, LastStop::ProcessCrash, LastStop::PowerFailure];
+const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
 
 /// The steps of three producers whose transactions overlap, and span several segments of [`small`].
 const STEPS: [Action; 9] = [
@@ -99,12 +99,12 @@ fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
     let (notes, indexes) = (files(&sim, ".aborted"), files(&sim, ".txnindex"));
     assert_eq!(notes.len(), indexes.len());
     notes.iter().for_each(|path| disk.remove_file(path).unwrap());
-    let log = open(&sim, small(), LastStop::Clean);
+    let log = open(&sim, small(), LastShutdown::Clean);
     assert_eq!(committed(&log.reader()), model.expected());
     log.close().unwrap();
     assert_eq!(files(&sim, ".aborted"), notes);
     indexes.iter().for_each(|path| disk.remove_file(path).unwrap());
-    assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
+    assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
     assert_eq!(files(&sim, ".txnindex"), indexes);
 }
 
@@ -134,9 +134,9 @@ fn a_start_that_looks_at_no_file_serves_no_aborted_record_either() {
             lose(&copy, path, loss);
             for round in 0..2 {
                 let dir = log_dir(&copy);
-                assert_eq!(dir.begin_session().unwrap(), LastStop::Clean);
+                assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
                 let wanted: Vec<_> = dir.logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
-                let logs = dir.open_logs(&wanted, LastStop::Clean, 1, &|_| {});
+                let logs = dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {});
                 let logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
                 let log = logs.iter().find(|log| log.name() == NAME).unwrap();
                 assert_eq!(committed(&log.reader()), model.expected(), "round {round}, {} {what}", path.display());
@@ -152,7 +152,7 @@ fn a_start_that_looks_at_no_file_serves_no_aborted_record_either() {
 #[test]
 fn an_index_may_be_removed_while_its_log_is_open() {
     let (sim, mut model) = written(true);
-    let mut log = open(&sim, small(), LastStop::Clean);
+    let mut log = open(&sim, small(), LastShutdown::Clean);
     let reader = log.reader();
     assert_eq!(committed(&reader), model.expected());
     let disk = Disk::sim(sim.clone());
@@ -171,9 +171,9 @@ fn an_index_may_be_removed_while_its_log_is_open() {
         assert_eq!(committed(&reader), model.expected());
     }
     let killed = sim.fork_after_process_crash();
-    assert_eq!(committed(&open(&killed, small(), LastStop::ProcessCrash).reader()), model.expected());
+    assert_eq!(committed(&open(&killed, small(), LastShutdown::ProcessCrash).reader()), model.expected());
     log.close().unwrap();
-    assert_eq!(committed(&open(&sim, small(), LastStop::Clean).reader()), model.expected());
+    assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
 }
 
 /// Most logs have no aborted transactions, and nothing is written about them.
@@ -187,7 +187,7 @@ fn a_log_without_aborted_transactions_has_no_such_files() {
     log.close().unwrap();
     assert_eq!((files(&sim, ".txnindex"), files(&sim, ".aborted")), (vec![], vec![]));
     let before = sim.call_count(OpKind::Write);
-    let log = open(&sim, small(), LastStop::Clean);
+    let log = open(&sim, small(), LastShutdown::Clean);
     assert_eq!(committed(&log.reader()), model.expected());
     assert_eq!(sim.call_count(OpKind::Write), before);
 }

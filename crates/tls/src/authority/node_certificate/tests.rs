@@ -42,10 +42,10 @@ fn an_invited_node_gets_a_certificate_that_clients_trust() {
     let invitation = invitation.pem.reveal().as_bytes();
     assert_eq!(inviting_authority(invitation).unwrap(), *authority.certificate());
     let request = CertificateRequest::new(invitation, &names(&["two.example", "10.0.0.2"]));
-    assert!(MemberCertificate::find(&disk, Path::new("/two/tls")).unwrap().is_none());
+    assert!(IssuedNodeCertificate::find(&disk, Path::new("/two/tls")).unwrap().is_none());
     store(&disk, &authority, &request.unwrap(), now_ms()).unwrap();
 
-    let member = MemberCertificate::find(&disk, Path::new("/two/tls")).unwrap().unwrap();
+    let member = IssuedNodeCertificate::find(&disk, Path::new("/two/tls")).unwrap().unwrap();
     let (one, two) = (authority.server_settings(), member.server_settings());
     for (server, host, other) in [(&one, "one.example", &two), (&two, "two.example", &one)] {
         let settings = Settings { client_auth: ClientAuth::Required, ..server.clone() };
@@ -65,7 +65,7 @@ fn a_node_renews_its_certificate_with_the_present_one() {
     let invitation = authority.new_invitation(1, now_ms()).unwrap().pem;
     let request = CertificateRequest::new(invitation.reveal().as_bytes(), &own).unwrap();
     store(&disk, &authority, &request, now_ms()).unwrap();
-    let member = MemberCertificate::find(&disk, Path::new("/two/tls")).unwrap().unwrap();
+    let member = IssuedNodeCertificate::find(&disk, Path::new("/two/tls")).unwrap().unwrap();
     assert!(member.is_current(&own, now_ms()).unwrap());
     assert!(!member.is_current(&names(&["moved.example"]), now_ms()).unwrap());
     let later = now_ms() + 340 * DAY_MS;
@@ -123,7 +123,7 @@ fn damaged_requests_and_answers_are_refused() {
     assert!(accept(&other, &signed, &ca).is_err(), "it is for another key");
     assert!(accept(&one, &signed, &stranger.certificate().to_pem()).is_err());
     assert!(accept(&one, "", &ca).is_err());
-    assert!(MemberCertificate::find(&disk, Path::new("/two/tls")).unwrap().is_none());
+    assert!(IssuedNodeCertificate::find(&disk, Path::new("/two/tls")).unwrap().is_none());
     accept(&one, &signed, &ca).unwrap();
     assert!(CertificateRequest::new(b"no key", &own).is_err());
 }

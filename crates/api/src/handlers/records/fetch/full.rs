@@ -7,10 +7,10 @@ use std::task::Context;
 use net::Outbox;
 use net::wake::Wake;
 use partitions::fetch::{
-    AttemptOptions, FetchClient, FetchLimits, FetchedTopic, NewSessionPartition, PartitionRead, PartitionRequest,
-    ReadTotals, SessionOwner, TOPIC_IDS_FROM,
+    FetchLimits, FetchRequester, FetchedTopic, NewSessionPartition, PartitionRead, PartitionRequest,
+    ReadAttemptOptions, ReadTotals, SessionOwner, TOPIC_IDS_FROM,
 };
-use partitions::partition::{Partition, ReadEnd, WaiterId};
+use partitions::partition::{Partition, ReadUpperBound, WaiterId};
 use smallvec::SmallVec;
 use storage::{LogPosition, ReadMode};
 use wire::messages::fetch::{
@@ -28,7 +28,7 @@ use crate::node::Node;
 /// consumers do that keep up, allocates no memory.
 pub struct FullFetch {
     responder: Responder,
-    sender: FetchClient,
+    sender: FetchRequester,
     topics: SmallVec<[TopicFetch; 1]>,
     limits: FetchLimits,
     /// `true` when the fetch opens a fetch session.
@@ -41,7 +41,7 @@ pub struct FullFetch {
 /// The registrations of a parked fetch with its partitions, whose changes wake it, each with the end that the fetch waits for. Dropping
 /// them withdraws them.
 #[derive(Default)]
-struct WaiterRegistrations(Vec<(Arc<Partition>, ReadEnd, WaiterId)>);
+struct WaiterRegistrations(Vec<(Arc<Partition>, ReadUpperBound, WaiterId)>);
 
 struct TopicFetch {
     topic: FetchedTopic,
@@ -68,7 +68,7 @@ pub struct FullRead {
 impl FullFetch {
     /// Looks up the topics and partitions of `request`, which comes from `sender`, in the view of the cluster that belongs to `call`.
     /// With `opens_session`, the fetch also opens a fetch session.
-    pub fn new(call: &Call<'_>, request: &FetchRequest<'_>, sender: FetchClient, opens_session: bool) -> FullFetch {
+    pub fn new(call: &Call<'_>, request: &FetchRequest<'_>, sender: FetchRequester, opens_session: bool) -> FullFetch {
         let topics = request.topics.iter().map(|topic| TopicFetch::new(call, &topic, &sender)).collect();
         let responder = call.responder();
         FullFetch {
@@ -126,7 +126,7 @@ impl FullFetch {
         let is_other_broker = |id| id != node.config.node_id && node.view().image().broker(id).is_some();
         // Followers have room of their own for sessions, which a client must not get by sending a replica id.
         let owner = match &self.sender {
-            FetchClient::Follower(follower) if is_other_broker(follower.id) => SessionOwner::Follower,
+            FetchRequester::Follower(follower) if is_other_broker(follower.id) => SessionOwner::Follower,
             _ => SessionOwner::Consumer,
         };
         node.partitions.fetch_sessions.open(owner, node.clock.now_ms(), &node.rng, uses_topic_ids, partitions)
@@ -215,9 +215,9 @@ impl Drop for WaiterRegistrations {
 }
 
 impl TopicFetch {
-    fn new(call: &Call<'_>, topic: &FetchTopic<'_>, sender: &FetchClient) -> TopicFetch {
+    fn new(call: &Call<'_>, topic: &FetchTopic<'_>, sender: &FetchRequester) -> TopicFetch {
         let mut fetched = FetchedTopic::of_request(call.view, call.version(), topic);
-        let (checked, is_follower) = (fetched.check_sender(sender), matches!(sender, FetchClient::Follower(_)));
+        let (checked, is_follower) = (fetched.check_sender(sender), matches!(sender, FetchRequester::Follower(_)));
         let resolve = |partition: FetchPartition| {
             let request = PartitionRequest::new(&partition, call.version(), is_follower);
             let partition = checked.and_then(|()| fetched.partition(call.view, &request).map(Arc::clone));
@@ -240,11 +240,11 @@ impl TopicFetch {
 }
 
 impl PartitionFetch {
-    fn read(&self, sender: &FetchClient, max_bytes: u32, at_least_one_batch: bool, mode: ReadMode) -> PartitionRead {
+    fn read(&self, sender: &FetchRequester, max_bytes: u32, at_least_one_batch: bool, mode: ReadMode) -> PartitionRead {
         match &self.partition {
             Ok(partition) => {
                 let (is_first, position) = (self.is_first.get(), self.next_position.get());
-                let options = AttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+                let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
                 let read = PartitionRead::new(partition, &self.request, options);
                 self.next_position.set(read.next_position(self.request.fetch_offset));
                 self.is_first.set(is_first && !read.has_succeeded());

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::task::Context;
 
 use net::Outbox;
-use partitions::fetch::{FetchClient, FetchLimits, FetchSession, PartitionChange, SessionPartitions, UpdatedSession};
+use partitions::fetch::{
+    FetchLimits, FetchRequester, FetchSession, SessionPartitionChange, SessionPartitions, UpdatedSession,
+};
 use storage::ReadMode;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use wire::{Array, ErrorCode};
@@ -19,7 +21,7 @@ use crate::node::Node;
 pub struct IncrementalFetch {
     node: Arc<Node>,
     session: Arc<FetchSession>,
-    sender: FetchClient,
+    sender: FetchRequester,
     /// The session epoch that the fetch session expects as long as no later fetch of the session has overtaken this one.
     next_epoch: i32,
     responder: Responder,
@@ -39,7 +41,7 @@ pub enum SessionFetchKind {
 /// The content of the response to an incremental fetch.
 pub enum IncrementalResponse {
     /// The partitions of the fetch session that have changed since the latest response.
-    Changes(Vec<PartitionChange>),
+    Changes(Vec<SessionPartitionChange>),
     /// The error for a fetch that a later one of the same fetch session has overtaken.
     Overtaken,
     /// The pause for a client in debt. The session keeps its changes for a later fetch.
@@ -51,7 +53,7 @@ pub enum IncrementalResponse {
 pub fn resume(
     call: &Call<'_>,
     request: &FetchRequest<'_>,
-    sender: &FetchClient,
+    sender: &FetchRequester,
 ) -> Result<SessionFetchKind, ErrorCode> {
     let sessions = &call.node.partitions.fetch_sessions;
     let session = sessions.find(request.session_id).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::FetchStart;
+use controller::FetchPositionCheck;
 use host::FileSlice;
 use metadata::LogEnd;
 use net::Outbox;
@@ -17,7 +17,7 @@ use wire::messages::fetch::{
 use wire::messages::produce::{LeaderIdAndEpoch, NodeEndpoint};
 use wire::{Array, ErrorCode, Records};
 
-use crate::call::{Call, Handled, Responder};
+use crate::call::{Call, HandlerResult, Responder};
 use crate::node::Node;
 
 /// The largest number of bytes in one response, as in Apache Kafka (`controller.quorum.fetch.max.bytes`).
@@ -30,20 +30,25 @@ pub fn requested(request: &FetchRequest<'_>) -> Option<FetchPartition> {
 }
 
 /// Responds with records of the metadata log, or with the way to the active controller.
-pub fn handle(call: &Call<'_>, request: &FetchRequest<'_>, partition: FetchPartition, outbox: &mut Outbox) -> Handled {
+pub fn handle(
+    call: &Call<'_>,
+    request: &FetchRequest<'_>,
+    partition: FetchPartition,
+    outbox: &mut Outbox,
+) -> HandlerResult {
     let cluster = call.node.cluster.id.to_string();
     if request.cluster_id.is_some_and(|id| id != cluster) {
         let error_code = ErrorCode::INCONSISTENT_CLUSTER_ID;
         call.respond(outbox, &FetchResponse { error_code, ..Default::default() });
-        return Handled::Done;
+        return HandlerResult::Done;
     }
     let fetch = MetadataFetch { node: Arc::clone(call.node), responder: call.responder(), partition };
     let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
     if wait.is_zero() || !fetch.is_at_end() {
         fetch.respond(outbox);
-        return Handled::Done;
+        return HandlerResult::Done;
     }
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let mut quorum = fetch.node.cluster.quorum.clone();
         let grown = quorum.wait_for(|_| !fetch.is_at_end());
         // Without new records the response is empty, which tells the follower that the controller is alive.
@@ -120,16 +125,16 @@ impl MetadataFetch {
         let log = &self.node.cluster.metadata_log;
         let (offset, epoch) = (Offset(self.partition.fetch_offset), LeaderEpoch(self.partition.last_fetched_epoch));
         match log.locate(offset, epoch) {
-            FetchStart::Checkpoint(checkpoint) => {
+            FetchPositionCheck::Checkpoint(checkpoint) => {
                 let LogEnd { offset, epoch } = checkpoint.end;
                 data.snapshot_id = SnapshotId { end_offset: offset.0, epoch: epoch.0 };
                 None
             }
-            FetchStart::Diverging(end) => {
+            FetchPositionCheck::Diverging(end) => {
                 data.diverging_epoch = EpochEndOffset { epoch: end.epoch.0, end_offset: end.offset.0 };
                 None
             }
-            FetchStart::Here => {
+            FetchPositionCheck::Here => {
                 let max_bytes = u32::try_from(self.partition.partition_max_bytes).unwrap_or(0).min(BYTES_MAX);
                 let slice = log.read(offset, max_bytes)?;
                 data.records = Some(Records::Hole(slice.len as usize));

@@ -17,12 +17,12 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use metrics::requests::WaitingRequest;
-use net::{BlockingPool, LateResponse, Outbox, Unfinished};
+use net::{BlockingPool, BlockingWorkFailed, LateResponse, Outbox};
 use storage::ReadMode;
 use tokio::time::{Instant, Sleep};
 use wire::ApiKey;
 
-use crate::call::Handled;
+use crate::call::HandlerResult;
 
 /// The longest time that a follower waits for records once there are new offsets for it, above all a higher high watermark. Under load
 /// the next records come sooner, and bring the offsets without a response of their own.
@@ -75,12 +75,12 @@ pub fn serve<F: ParkableFetch>(
     context: &F::Context,
     lookups: &BlockingPool,
     outbox: &mut Outbox,
-) -> Handled {
+) -> HandlerResult {
     let mut longest = max_wait;
     let state = match fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly) {
         ReadAttempt::Complete(data) => {
             fetch.respond(data, context, outbox);
-            return Handled::Done;
+            return HandlerResult::Done;
         }
         ReadAttempt::Incomplete => WaitState::Parked,
         ReadAttempt::OnlyOffsets => {
@@ -90,7 +90,7 @@ pub fn serve<F: ParkableFetch>(
         ReadAttempt::NeedsDisk => WaitState::NeedsDisk,
     };
     let (deadline, context, lookups) = (Deadline::after(longest), context.clone(), lookups.clone());
-    Handled::Later(Box::pin(async move {
+    HandlerResult::Later(Box::pin(async move {
         match complete(fetch, state, deadline, lookups).await {
             Ok((fetch, data)) => LateResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
             Err(unfinished) => unfinished.close(),
@@ -105,7 +105,7 @@ async fn complete<F: ParkableFetch>(
     mut state: WaitState,
     mut deadline: Deadline,
     lookups: BlockingPool,
-) -> Result<(F, F::Data), Unfinished> {
+) -> Result<(F, F::Data), BlockingWorkFailed> {
     let mut parked = None;
     loop {
         state = match state {

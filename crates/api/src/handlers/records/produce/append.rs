@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use partitions::error_codes::append_failure;
 use partitions::partition::{AckPoint, Partition, PartitionAppendError};
-use record::{FaultBudget, Offset, ProducedBatch, Rules, Timestamp};
+use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, Timestamp};
 use smallvec::SmallVec;
-use storage::{AppendError, AppendOutcome, Outcomes};
+use storage::{AppendError, AppendOutcome, AppendOutcomes};
 
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
@@ -28,12 +28,12 @@ pub struct TurnAppends<'f> {
     /// partitions.
     indexes: HashMap<usize, usize>,
     /// The limit on the work for finding the invalid records in rejected batches.
-    pub faults: FaultBudget,
+    pub faults: RecordErrorBudget,
     /// The work of decompressing batches that the event loop has already done in this turn. Beyond a
     /// limit, threads of the pool decompress the batches.
     loop_work: DecompressionWork,
     /// The batches that still have to be decompressed and checked before the append, in order.
-    unread: Vec<(BatchPosition, Rules)>,
+    unread: Vec<(BatchPosition, ProduceRules)>,
     /// The batches whose producers have to ask before they begin a transaction.
     pub verifications: TurnVerifications,
 }
@@ -63,7 +63,7 @@ pub struct PartitionAppend {
     /// The partition to which the batches were appended.
     pub partition: Arc<Partition>,
     /// The log's results for the batches that were not refused before the append, in order.
-    outcomes: Outcomes,
+    outcomes: AppendOutcomes,
     /// The batches that were refused before the append, by their index among all batches of the partition.
     refused: Vec<(usize, BatchError)>,
     /// The time at which a thread of the pool appended the batches; `None` if the event loop did.
@@ -80,7 +80,7 @@ impl<'f> TurnAppends<'f> {
         &mut self,
         partition: &Arc<Partition>,
         mut batch: ProducedBatch<'f>,
-        rules: &Rules,
+        rules: &ProduceRules,
     ) -> Result<BatchPosition, BatchError> {
         let is_ready =
             decompress::decompress_on_loop(&mut batch, rules, &mut self.loop_work, &mut self.faults, partition)?;
@@ -103,7 +103,7 @@ impl<'f> TurnAppends<'f> {
 
     /// Returns whether any batch that waits to be decompressed must then be compressed with another codec.
     pub fn must_recompress(&self) -> bool {
-        let gets_other_codec = |(position, rules): &(BatchPosition, Rules)| {
+        let gets_other_codec = |(position, rules): &(BatchPosition, ProduceRules)| {
             let batch = &self.partitions[position.append].batches[position.batch];
             batch.header().attributes.compression().is_ok_and(|codec| rules.recompresses(codec))
         };
@@ -210,7 +210,7 @@ impl PartitionBatches<'_> {
         let refused = std::mem::take(&mut self.refused);
         // Rejected batches stayed until now, because each `BatchPosition` is an index into `batches`.
         remove_all(&mut self.batches, refused.iter().map(|(index, _)| *index));
-        let mut outcomes = Outcomes::with_capacity(self.batches.len());
+        let mut outcomes = AppendOutcomes::with_capacity(self.batches.len());
         // One call for all batches, so that the turn takes the partition's lock once.
         let ack_point = self.partition.append(&self.batches, self.now, &mut outcomes);
         if let Err(PartitionAppendError::Log(AppendError::StorageFull)) = &ack_point {

@@ -2,7 +2,7 @@
 
 use partitions::error_codes::{self, append_failure, invalid_batch, sequence_failure};
 use partitions::partition::{Partition, PartitionAppendError};
-use record::{FaultBudget, Invalid, InvalidKind, Offset, RecordFault, Rules, Timestamp};
+use record::{InvalidBatch, InvalidBatchKind, InvalidRecordReport, Offset, ProduceRules, RecordErrorBudget, Timestamp};
 use storage::SequenceError;
 use wire::messages::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
 use wire::{ErrorCode, KafkaError};
@@ -15,7 +15,7 @@ pub struct BatchError {
     /// `true` when the Produce response contains the message of `error`.
     sends_message: bool,
     /// The invalid records of the refused batch, with a message for each; empty when the error is about the whole batch.
-    record_faults: Vec<RecordFault>,
+    record_faults: Vec<InvalidRecordReport>,
     /// `true` when the response contains the partition's log start offset, as Apache Kafka's does once a batch has reached the
     /// log.
     sends_log_start: bool,
@@ -45,16 +45,18 @@ impl BatchError {
     /// Refuses the batch in `records` because it breaks the `rules` of `partition`. Finds the invalid records as far as `budget`
     /// allows.
     pub fn invalid(
-        invalid: &Invalid,
+        invalid: &InvalidBatch,
         records: &[u8],
-        rules: &Rules,
-        budget: &mut FaultBudget,
+        rules: &ProduceRules,
+        budget: &mut RecordErrorBudget,
         partition: &Partition,
     ) -> BatchError {
         let record_faults = record::record_faults(records, rules, invalid, budget, &partition.reader().log_name());
         // Apache Kafka makes these checks before it opens the log, although their error code is that of checks in the log.
-        let precedes_log = matches!(invalid, Invalid::NoBatch | Invalid::MoreThanOneBatch | Invalid::OldMagic { .. });
-        let is_of_records = matches!(invalid.kind(), InvalidKind::InvalidRecord | InvalidKind::InvalidTimestamp);
+        let precedes_log =
+            matches!(invalid, InvalidBatch::NoBatch | InvalidBatch::MoreThanOneBatch | InvalidBatch::OldMagic { .. });
+        let is_of_records =
+            matches!(invalid.kind(), InvalidBatchKind::InvalidRecord | InvalidBatchKind::InvalidTimestamp);
         let error = invalid_batch(invalid, &record_faults);
         let refusal = BatchError {
             sends_message: error_codes::sends_message(invalid),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use access::{Operation, Resource};
 use partitions::internal_topics::is_internal;
 use partitions::view::{HostedTopic, View};
-use record::{Attributes, Compression, PartitionIndex, Rules, Timestamp};
+use record::{Attributes, Compression, PartitionIndex, ProduceRules, Timestamp};
 use security::authorization::ClientAuthorization;
 use security::quotas::ClientLimits;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -84,7 +84,7 @@ fn gather<'f>(
     // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.
     fields.required_acks.check(partition, context.view.image(), context.node)?;
     let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
-    let rules = Rules { headers_are_right: context.has_right_headers, ..partition.rules(context.now) };
+    let rules = ProduceRules { headers_are_right: context.has_right_headers, ..partition.rules(context.now) };
     let batch = record::validate(records, &rules)
         .map_err(|invalid| BatchError::invalid(&invalid, records, &rules, &mut appends.faults, partition))?;
     fields.check_attributes(batch.header().attributes)?;
@@ -94,12 +94,12 @@ fn gather<'f>(
     };
     let (id, epoch, first_sequence) = (header.producer_id, header.producer_epoch, producer.first_sequence(&header));
     // Before the coordinator is asked, so that the append notices a marker that arrives in between (KIP-890).
-    let enrolment = partition.begin_enrolment(id, epoch, first_sequence, context.now);
-    let enrolment = enrolment.map_err(|error| BatchError::out_of_sequence(&error, partition))?;
+    let verification_guard = partition.begin_verification(id, epoch, first_sequence, context.now);
+    let verification_guard = verification_guard.map_err(|error| BatchError::out_of_sequence(&error, partition))?;
     let position = appends.add(partition, batch, &rules)?;
-    if let Some(enrolment) = enrolment {
+    if let Some(verification_guard) = verification_guard {
         let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
-        appends.verifications.add(producer, &header, (topic, partition), enrolment, position);
+        appends.verifications.add(producer, &header, (topic, partition), verification_guard, position);
     }
     Ok(position)
 }

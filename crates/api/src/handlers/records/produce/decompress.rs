@@ -1,11 +1,11 @@
 //! Decompresses batches and checks their records before the append: the third step of Produce.
 //!
-//! A batch is decompressed when its header doesn't say enough (see [`Rules::must_open`]), and recompressed when the topic's
+//! A batch is decompressed when its header doesn't say enough (see [`ProduceRules::must_decompress`]), and recompressed when the topic's
 //! `compression.type` is neither `producer` nor the codec of the batch. An event loop decompresses small batches itself;
 //! [`offload`](super::offload) has the rest.
 
 use partitions::partition::Partition;
-use record::{CodecError, Compression, FaultBudget, Invalid, ProducedBatch, Rules};
+use record::{CodecError, Compression, InvalidBatch, ProduceRules, ProducedBatch, RecordErrorBudget};
 
 use super::batch_error::BatchError;
 
@@ -26,12 +26,12 @@ pub struct DecompressionWork(usize);
 /// event loop busy for too long, together with the `work` that it has done for the same turn already.
 pub fn decompress_on_loop(
     batch: &mut ProducedBatch<'_>,
-    rules: &Rules,
+    rules: &ProduceRules,
     work: &mut DecompressionWork,
-    faults: &mut FaultBudget,
+    faults: &mut RecordErrorBudget,
     partition: &Partition,
 ) -> Result<bool, BatchError> {
-    if !rules.must_open(batch.header()) {
+    if !rules.must_decompress(batch.header()) {
         return Ok(true);
     }
     let recompresses = batch.header().attributes.compression().is_ok_and(|codec| rules.recompresses(codec));
@@ -41,19 +41,19 @@ pub fn decompress_on_loop(
         return Ok(false);
     }
     let mut bytes_left = bytes_max;
-    let decompressed = record::open(batch, rules, &mut bytes_left);
+    let decompressed = record::decompress_and_check(batch, rules, &mut bytes_left);
     // A failed attempt counts, too: it has kept the event loop busy.
     work.0 += (bytes_max - bytes_left).div_ceil(bytes_per_work);
     match decompressed {
         Ok(()) => Ok(true),
         // Too large only for the event loop. The batch gets another attempt, with the limit of a request.
-        Err(Invalid::Compressed(CodecError::TooLarge { .. })) => Ok(false),
+        Err(InvalidBatch::Compressed(CodecError::TooLarge { .. })) => Ok(false),
         Err(invalid) => Err(BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition)),
     }
 }
 
-fn has_slow_codec(rules: &Rules) -> bool {
-    let is_zstd = |encoding: &record::Encoding| encoding.compression == Compression::Zstd;
+fn has_slow_codec(rules: &ProduceRules) -> bool {
+    let is_zstd = |encoding: &record::CompressionSetting| encoding.compression == Compression::Zstd;
     let level = rules.encoding.filter(is_zstd).and_then(|encoding| encoding.level);
     level.is_some_and(|level| level > LOOP_ZSTD_LEVEL_MAX)
 }
@@ -62,11 +62,11 @@ fn has_slow_codec(rules: &Rules) -> bool {
 /// batch if they exceed it.
 pub fn decompress_fully(
     batch: &mut ProducedBatch<'_>,
-    rules: &Rules,
+    rules: &ProduceRules,
     bytes_left: &mut usize,
-    faults: &mut FaultBudget,
+    faults: &mut RecordErrorBudget,
     partition: &Partition,
 ) -> Result<(), BatchError> {
-    let decompressed = record::open(batch, rules, bytes_left);
+    let decompressed = record::decompress_and_check(batch, rules, bytes_left);
     decompressed.map_err(|invalid| BatchError::invalid(&invalid, batch.bytes(), rules, faults, partition))
 }

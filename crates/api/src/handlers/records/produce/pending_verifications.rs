@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use coordinator::transactions::ProducerIdentity;
-use coordinator_runtime::transactions::{PartitionToVerify, Verification};
+use coordinator_runtime::transactions::{PartitionToVerify, TransactionVerification};
 use partitions::partition::Partition;
 use record::BatchHeader;
-use storage::Enrolment;
+use storage::VerificationGuard;
 
 use super::batch_position::BatchPosition;
 
@@ -20,7 +20,7 @@ pub struct TurnVerifications(pub Vec<RequestVerifications>);
 /// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the transaction.
 pub struct RequestVerifications {
     /// The request to the producer's coordinator.
-    pub verification: Verification,
+    pub verification: TransactionVerification,
     /// The position of the batch for each partition in `verification`, in order.
     pub batches: Vec<BatchPosition>,
     /// The version of the Produce request.
@@ -56,7 +56,7 @@ impl TurnVerifications {
         producer: TransactionalProducer<'_>,
         header: &BatchHeader,
         (topic, partition): (&Arc<str>, &Arc<Partition>),
-        enrolment: Enrolment,
+        verification_guard: VerificationGuard,
         batch: BatchPosition,
     ) {
         let TransactionalProducer { transactional_id, version } = producer;
@@ -66,7 +66,8 @@ impl TurnVerifications {
                 && of.verification.producer == identity
                 && *of.verification.transactional_id == *transactional_id
         };
-        let partition = PartitionToVerify { topic: Arc::clone(topic), partition: Arc::clone(partition), enrolment };
+        let partition =
+            PartitionToVerify { topic: Arc::clone(topic), partition: Arc::clone(partition), verification_guard };
         match self.0.last_mut().filter(is_same) {
             Some(request) => {
                 request.verification.partitions.push(partition);
@@ -76,7 +77,7 @@ impl TurnVerifications {
                 // Older producers have sent AddPartitionsToTxn themselves, so their partitions are only verified (KIP-890).
                 let (transactional_id, adds) = (transactional_id.into(), version >= ADDS_FROM);
                 let verification =
-                    Verification { transactional_id, producer: identity, adds, partitions: vec![partition] };
+                    TransactionVerification { transactional_id, producer: identity, adds, partitions: vec![partition] };
                 self.0.push(RequestVerifications { verification, batches: vec![batch], version });
             }
         }

@@ -16,14 +16,16 @@ use crate::node::Node;
 const ABORTABLE_FROM: i16 = 11;
 
 /// Asks the coordinators that are on this node and answer at once. Returns whether all batches may be appended now.
-pub fn enrol_at_once(node: &Node, appends: &mut TurnAppends<'_>) -> bool {
+pub fn complete_verification_at_once(node: &Node, appends: &mut TurnAppends<'_>) -> bool {
     let mut waiting = std::mem::take(&mut appends.verifications);
-    waiting.0.retain(|request| match node.coordinators.transactions.enrol_at_once(&request.verification) {
-        Some(answers) => {
-            apply(request, &answers, appends);
-            false
+    waiting.0.retain(|request| {
+        match node.coordinators.transactions.complete_verification_at_once(&request.verification) {
+            Some(answers) => {
+                apply(request, &answers, appends);
+                false
+            }
+            None => true,
         }
-        None => true,
     });
     appends.verifications = waiting;
     appends.verifications.is_empty()
@@ -39,7 +41,7 @@ pub fn append_when_verified(
     let (node, mut appends) = (Arc::clone(node), appends.into_owned());
     Box::pin(async move {
         for request in std::mem::take(&mut appends.verifications).0 {
-            let answers = node.coordinators.transactions.enrol(&request.verification).await;
+            let answers = node.coordinators.transactions.complete_verification(&request.verification).await;
             apply(&request, &answers, &mut appends);
         }
         if appends.needs_decompression() {

@@ -7,7 +7,7 @@ use partitions::internal_topics::is_internal;
 use wire::{ErrorCode, KafkaError};
 
 use super::response::{CreationFailure, MetadataQuery};
-use crate::call::{Call, Handled};
+use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 use crate::topic_creation::{self, create_internal_topic};
 
@@ -29,9 +29,9 @@ pub fn create_then_respond(
     query: MetadataQuery,
     missing: Vec<String>,
     refused: Vec<CreationFailure>,
-) -> Handled {
+) -> HandlerResult {
     let node = Arc::clone(call.node);
-    Handled::later(async move {
+    HandlerResult::later(async move {
         let mut failures = create(&node, missing).await;
         failures.extend(refused);
         // The latest view, because that of the request lacks the new topics.

@@ -1,5 +1,5 @@
 use metadata::{Voter, VoterEndpoint};
-use quorum::Standing;
+use quorum::MemberSyncState;
 use record::{BrokerId, Uuid};
 
 use super::*;
@@ -11,7 +11,8 @@ fn member(node: u8) -> Voter {
 
 /// Returns the roster of `node`, whose `voters` have been the same since the index `since`.
 fn roster(node: u8, voters: &[u8], since: u64) -> Roster {
-    let standing = Standing { applied: since + 5, stored: since + 5, voters_since: since, ..Standing::default() };
+    let standing =
+        MemberSyncState { applied: since + 5, stored: since + 5, voters_since: since, ..MemberSyncState::default() };
     let (own, voters) = (member(node), voters.iter().copied().map(member).collect());
     Roster { first_directory: own.directory, own, voters, standing, ..Roster::default() }
 }

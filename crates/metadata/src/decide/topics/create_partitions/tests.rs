@@ -11,12 +11,12 @@ fn cluster() -> Image {
     image
 }
 
-fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> MorePartitions {
+fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> PartitionIncrease {
     let assignments = assignments.map(|all| all.iter().map(|replicas| ids(replicas)).collect());
-    MorePartitions { name: name.to_owned(), count, assignments }
+    PartitionIncrease { name: name.to_owned(), count, assignments }
 }
 
-fn decided(topics: Vec<MorePartitions>) -> Decision<Vec<PartitionCreation>> {
+fn decided(topics: Vec<PartitionIncrease>) -> Decision<Vec<PartitionCreation>> {
     decide(&cluster(), &CreatePartitions { topics, validate_only: false }).unwrap()
 }
 

@@ -70,7 +70,7 @@ impl TestCertificates {
             stream.flush().await.unwrap();
             Some(stream)
         };
-        let options = ConnectOptions { protection: Protection { tls: client.cloned(), sasl: None }, ..options() };
+        let options = ConnectOptions { protection: ClientSecurity { tls: client.cloned(), sasl: None }, ..options() };
         let call = async {
             let connection = Connection::open(&address, &options).await?;
             Ok(broker_of(&connection.call(&MetadataRequest::default()).await.unwrap()))
@@ -131,7 +131,7 @@ async fn the_error_for_an_encrypted_client_at_a_plain_port_recommends_none() {
             let (mut stream, _) = listener.accept().await.unwrap();
             stream.write_all(response).await.unwrap();
         };
-        let options = ConnectOptions { protection: Protection { tls: Some(tls.clone()), sasl: None }, ..options() };
+        let options = ConnectOptions { protection: ClientSecurity { tls: Some(tls.clone()), sasl: None }, ..options() };
         let (opened, ()) = tokio::join!(Connection::open(&address, &options), serve);
         let error = opened.err().unwrap().to_string();
         assert!(error.contains("connect without TLS"), "{error}");
