@@ -323,7 +323,7 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
     for ((key, code), count) in errors {
         text.series(&[("api", &ApiKey(key)), ("error", &wire::ErrorCode(code))], count);
     }
-    text.metric("ottla_denials_total", Counter, "Operations that access rules have denied to clients.");
+    text.metric("ottla_denials_total", Counter, "Operations that ACLs have denied to clients.");
     for ((api, resource), count) in denials {
         text.series(&[("api", &api), ("resource", &resource)], count);
     }
